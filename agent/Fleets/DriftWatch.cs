@@ -140,7 +140,7 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         {
             if (held is { State: HoldingState.Passed, IsStale: false })
                 fleet.Holdings.Put(held with { IsStale = true });
-            else if (held.Exists && fleet.Editions.Read(held.Entry.Content) is { } content
+            else if (held is { Exists: true, IsStale: false } && fleet.Editions.Read(held.Entry.Content) is { } content
                 && (await parts.Resources.CompareAsync(fleet.Head, held, content)).State == StepState.Missing)
                 fleet.Holdings.Release(held);
         }

@@ -133,7 +133,9 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
         var isRun = entry.Is(EntryMarks.Run);
         var result = isRun && held.Entry.Content == entry.Content
             ? StepResult.Done
-            : await Resources.ChangeAsync(fleet.Head, held, content);
+            : await Resources.ChangeAsync(fleet.Head, held, content, Overwrites);
+        if (result is { State: StepState.Failed, Local.IsEmpty: false } && !result.Local.Span.SequenceEqual(held.Local.Span))
+            Holdings.Put(held with { Local = result.Local });
 
         // A run that is gone is not missed.
         if (result.State != StepState.Done && !(isRun && result.State == StepState.Missing)) return result;

@@ -25,7 +25,7 @@ internal readonly record struct StepResult(StepState State, string Detail = "")
 {
     public static StepResult Done => new(StepState.Done);
 
-    /// <summary>Of a create: <see cref="Holding.Local"/>. A shared container has it only if the step has made it.</summary>
+    /// <summary>The new <see cref="Holding.Local"/>. A shared container has it only if the step has made it.</summary>
     public ReadOnlyMemory<byte> Local { get; init; }
 
     /// <summary>Of a create that waits: whether it is executed, so that <see cref="IFleetResources.FindAsync"/> goes on.</summary>
@@ -51,7 +51,11 @@ internal interface IFleetResources
     Task<StepResult> FindAsync(Head head, Holding begun, ReadOnlyMemory<byte> content);
 
     /// <summary>Brings a resource to a content.</summary>
-    Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
+    /// <param name="head">The fleet.</param>
+    /// <param name="held">The resource.</param>
+    /// <param name="content">The content.</param>
+    /// <param name="overwrites">Whether a person has asked for it.</param>
+    Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content, bool overwrites);
 
     /// <summary>Compares a resource with a content.</summary>
     Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content);

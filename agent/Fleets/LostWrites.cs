@@ -108,8 +108,11 @@ internal sealed class LostWrites
     private async Task<(StepResult Result, ReadOnlyMemory<byte> Local)> PutAsync(
         Head head, Entry entry, Holding? held, ReadOnlyMemory<byte> content)
     {
-        if (held is not null && await _parts.Resources.ChangeAsync(head, held, content) is { State: not StepState.Missing } changed)
+        if (held is not null
+            && await _parts.Resources.ChangeAsync(head, held, content, overwrites: true) is { State: not StepState.Missing } changed)
+        {
             return (changed, changed.Local.IsEmpty ? held.Local : changed.Local);
+        }
 
         if (held is not null) _fleet.Holdings.Release(held);
         var begun = FollowSteps.Begin(_parts, entry);
@@ -118,7 +121,7 @@ internal sealed class LostWrites
 
         held = begun with { State = HoldingState.Written, Local = made.Local };
         _parts.Resources.Claim(head, held);
-        var completed = await _parts.Resources.ChangeAsync(head, held, content);
+        var completed = await _parts.Resources.ChangeAsync(head, held, content, overwrites: true);
         if (completed.State != StepState.Done) _parts.Resources.Release(head, held);
         return (completed, made.Local);
     }

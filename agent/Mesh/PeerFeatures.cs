@@ -77,6 +77,9 @@ public enum PeerFeature
     /// <summary>Knows labels and fleets, and reads scopes with <c>sites</c> and <c>fleet</c>.</summary>
     Fleets,
 
+    /// <summary>Writes each field of a fleet's resource as the user who has written it.</summary>
+    Writers,
+
     /// <summary>Passes the changes of <c>&amp;~</c> on at once, and tells its key in its entry of the catalog.</summary>
     SyncTrees,
 
@@ -104,6 +107,7 @@ public static class PeerFeatures
         PeerFeature.Verbatim or PeerFeature.Returns => 4,
         PeerFeature.WideUsers or PeerFeature.Signatures or PeerFeature.KnownMakers => Proto.Operations.GroupEntry.WideUsers,
         PeerFeature.Waits => 8,
+        PeerFeature.Writers => 12,
         PeerFeature.Operators => Proto.Operations.GroupEntry.Operators,
         PeerFeature.ScopeWords => 8,
         PeerFeature.OwnFields => 8,

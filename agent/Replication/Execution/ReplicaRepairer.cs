@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Baselines;
@@ -121,8 +122,15 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     /// <summary>The fields in which a replica differs from what a repair wants, whose body is in memory. It sends nothing.</summary>
     /// <exception cref="IOException">The repair cannot be read.</exception>
     public ImmutableArray<string> DifferencesOf(DecodedOperation repair, ReplicantRecord record, ResourceContent own) =>
-        Compare(repair, record, own, ResourceContent.Decode(repair.Body.Span) ?? throw new IOException("the repair is malformed"))
-            .Differences();
+        Compare(repair, record, own, WantedBy(repair)).Differences();
+
+    /// <summary>A replica's representation as such a repair would leave it. It sends nothing.</summary>
+    /// <exception cref="IOException">The repair cannot be read.</exception>
+    public JsonObject ResultOf(DecodedOperation repair, ReplicantRecord record, ResourceContent own) =>
+        Compare(repair, record, own, WantedBy(repair)).Edit().Whole;
+
+    private static ResourceContent WantedBy(DecodedOperation repair) =>
+        ResourceContent.Decode(repair.Body.Span) ?? throw new IOException("the repair is malformed");
 
     private ContentComparison Compare(Repair repair) =>
         Compare(repair.Attempt.Operation, repair.Attempt.Job.Replicant!, repair.Own.Content!, repair.Wanted);

@@ -7,7 +7,7 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 
-/// <summary>The last user of a fleet's resource, as a follower acts for them. It has no credential.</summary>
+/// <summary>A user of a fleet's resource, as a follower acts for them. It has no credential.</summary>
 /// <param name="Origin">The site that vouches for the user.</param>
 /// <param name="User">The asserted user; empty for a named one, or for none.</param>
 /// <param name="Groups">The groups of an asserted user.</param>
@@ -31,9 +31,14 @@ internal sealed record Actor(string Origin, string User, ImmutableArray<string> 
     /// <summary>The user's name, for people; empty for none.</summary>
     public string Name => OperationHeaders.NamedUserIn(Headers.Span)?.FullName ?? User;
 
-    /// <remarks>The headers differ with each token and each port of a client.</remarks>
+    /// <summary>Some users, for people.</summary>
+    public static string NamesOf(IEnumerable<Actor> users) =>
+        string.Join(" and ", users.Select(static user => Printable.Line(user.Describe())));
+
+    /// <remarks>Most headers differ with each token and each port of a client. Those that impersonate make another user.</remarks>
     public bool IsSameAs(Actor other) =>
-        (Origin, User, Name) == (other.Origin, other.User, other.Name) && Groups.SequenceEqual(other.Groups);
+        (Origin, User, Name) == (other.Origin, other.User, other.Name) && Groups.SequenceEqual(other.Groups)
+        && ActingAs().SequenceEqual(other.ActingAs());
 
     /// <summary>An operation as this user's. The head's signature has proven where it comes from.</summary>
     public Operation Make(Operation operation, OperationId id) => operation with
@@ -53,4 +58,10 @@ internal sealed record Actor(string Origin, string User, ImmutableArray<string> 
     public static Actor Read(ref EntryReader reader) => new(
         reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.UserSizeMax),
         [.. reader.Texts(Bounds.UserSizeMax / sizeof(int), Bounds.UserSizeMax)], reader.Bytes(Bounds.HeadSizeMax));
+
+    private string Describe() => Name.Length == 0 ? "an anonymous user"
+        : HeaderLines.ValueOf(Headers.Span, "Impersonate-User") is { Length: > 0 } other ? $"{other} (by {Name})"
+        : Name;
+
+    private byte[] ActingAs() => HeaderLines.Where(Headers.Span, ActingHeaders.SaysWho);
 }

@@ -44,6 +44,7 @@ internal sealed class AuthorWrites(
         var fleet = author.Head.Name;
         RequireOwnPath(fleet, write);
         RequireOwner(author, write);
+        if (write.Kind != OperationKind.Delete) WriterBook.RequireRoom(author, records.AddressOf(write.Replicant), write);
         var hidden = write.Kind == OperationKind.Delete ? await LookAtDependentsAsync(author, write) : [];
         var evidence = write.Kind == OperationKind.Delete ? await ReadBeforeAsync(fleet, write) : null;
         await author.IntendAsync(IntentOf(write, hidden), capture.EntriesAddedBy(author, write));

@@ -24,7 +24,8 @@ namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>Reads a resource at the author as for a copy, and records it in the draft with the containers that it needs.</summary>
 internal sealed class ContentCapture(
-    ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records, ReplicaViewer viewer)
+    ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records, ReplicaViewer viewer,
+    WriterBook book)
 {
     // The kinds that have no definition, since the service has them built in. Each write would ask again.
     private readonly ExpiringMap<ReplicantKey, bool> _builtIn = new(256, TimeSpan.FromMinutes(1), context.Time);
@@ -54,13 +55,15 @@ internal sealed class ContentCapture(
         var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
 
         // Nothing shows that this user may write the resource, and followers would act as that user.
+        Writers? writers = null;
         if (isInDoubt && before is not null && content with { Actor = before.Actor } is var kept && IsSame(kind, record, before, kept))
-            (content, replica) = (kept, replica with { Actor = before.Actor });
+            (content, writers) = (kept, Writers.In(before));
+        content = WithWriters(content, writers ??= await book.AfterAsync(author, write, content, isMade ? null : known));
         var needs = NeedsOf(write.Profile, content.Create);
         foreach (var container in needs.Where(static need => need.Reference is null))
-            await BringAsync(author, write, replica.Actor, container.Key, container.Kind);
+            await BringAsync(author, write, content.Actor, container.Key, container.Kind);
 
-        var hash = before is not null && IsSame(kind, record, before, content) ? known!.Content : Store(author, content);
+        var hash = IsSame(kind, record, before, content, writers) ? known!.Content : Store(author, content);
         if (hash.IsNone)
             return new(StepState.Failed, $"{record.Key} has more than {Edition.DocumentSizeMax} bytes. Make it smaller, or delete it");
         if (author.Draft.IsGrownBy(address, isMade) && author.WhyNoRoomFor(1) is { } full) return new(StepState.Failed, full);
@@ -73,8 +76,8 @@ internal sealed class ContentCapture(
         };
         var expires = RequestMarks.AnyIn(kind, kind.ExpiresIf, body);
         author.Write(new(isMade ? DraftChangeKind.Create : DraftChangeKind.Update, entry) { Release = role.State },
-            (replica with { Expires = expires }).Encode());
-        return known?.Content == hash ? Unchanged(write, kind) : StepResult.Done;
+            (replica with { Actor = content.Actor, Expires = expires }).Encode());
+        return known?.Content == hash ? Unchanged(write, kind) : new(StepState.Done, book.WarningOf(author, writers));
 
         long NameOf(Need need) => Entry.NameOf(records.AddressOf(need.Key));
     }
@@ -101,6 +104,17 @@ internal sealed class ContentCapture(
 
         var hash = Store(author, await ContentOfAsync(original, null, actor, null));
         if (!hash.IsNone) author.Write(new(DraftChangeKind.Update, new(address, hash, EntryMarks.Lasting | EntryMarks.Brought)), default);
+    }
+
+    // A user who has no value in the resource, as after an empty patch, has shown no right to it.
+    private static FleetContent WithWriters(FleetContent content, Writers writers)
+    {
+        var repair = writers.Into(content.Repair);
+        return content with
+        {
+            Actor = writers.IndexOf(content.Actor) >= 0 ? content.Actor : writers.Users[0],
+            Repair = repair.WithBody(Shortened(repair.Body)),
+        };
     }
 
     // A parameter that no profile names may have chosen another tenant. A service that records writers takes their names as parameters.
@@ -228,6 +242,9 @@ internal sealed class ContentCapture(
 
     private static Operation Bare(DecodedOperation request) =>
         request.AsRecorded() with { Headers = HeaderLines.Where(request.Headers.Span, name => !Actor.IsOfUser(name, request.Profile)) };
+
+    private bool IsSame(ResourceProfile kind, ReplicantRecord record, FleetContent? before, FleetContent now, Writers writers) =>
+        before is not null && IsSame(kind, record, before, now) && Writers.In(before)?.IsSameAs(writers) == true;
 
     // A repair has the whole read, whose status and version change by themselves.
     private bool IsSame(ResourceProfile kind, ReplicantRecord record, FleetContent before, FleetContent now) =>

@@ -6,7 +6,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>What an edition has of one resource: what a copy and a repair send.</summary>
-/// <param name="Actor">Its last user.</param>
+/// <param name="Actor">The last of its <see cref="Writers"/>, and the only one that earlier agents know.</param>
 /// <param name="Create">The create of a copy, without a user.</param>
 /// <param name="Repair">The repair, likewise.</param>
 /// <param name="Pins">The <see cref="PinnedFields"/>; empty for none.</param>

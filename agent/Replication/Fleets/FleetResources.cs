@@ -7,7 +7,6 @@ using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
-using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
@@ -24,12 +23,12 @@ namespace Cheops.Agent.Replication.Fleets;
 /// Of fleets that share a container, only the one that has written it first changes it at the followers.
 /// </remarks>
 internal sealed class FleetResources(
-    ReplicationContext context, LocalInstance instance, OperationExecutor executor, ReplicaRepairer repairer, DirectSender sender,
+    ReplicationContext context, LocalInstance instance, OperationExecutor executor, FollowerParts parts, DirectSender sender,
     FleetRecords records, AuthorWrites writes, Adoption adoption, BroadWrites broad, FollowerDeletions order) : IFleetResources
 {
-    private const ReadOptions Reading = ReadOptions.WithFallback | ReadOptions.ForAgent;
-
-    private readonly FollowerRequests _requests = new(context, instance, executor);
+    private readonly FollowerRequests _requests = parts.Requests;
+    private readonly FollowedReplicas _replicas = parts.Replicas;
+    private readonly ReplicaRepairer _repairer = parts.Repairer;
 
     /// <inheritdoc/>
     public Task<StepResult> CreateAsync(Head head, Holding begun, ReadOnlyMemory<byte> content, bool overwrites) =>
@@ -46,11 +45,14 @@ internal sealed class FleetResources(
             }
 
             if (await AdoptAnyAsync(head, begun, copy, overwrites) is { } adopted) return adopted;
+            if (await TryUsersAsync(head, begun, copy) is { } tried) return tried;
 
             var policy = overwrites ? NameConflictPolicy.Replace : NameConflictPolicy.AdoptIfEqual;
             var (result, outcome) = await _requests.AttemptAsync(head.Name, create.With(policy), null);
             if (result.State == StepState.Failed) records.Forget(create.Id);
-            return result.State == StepState.Done ? Created(head, begun, copy, outcome!.Result) : result;
+            return result.State == StepState.Done
+                ? Created(head, begun, copy, outcome!.Result)
+                : FollowerRequests.As(Actor.Of(create), result);
         });
 
     /// <inheritdoc/>
@@ -78,32 +80,85 @@ internal sealed class FleetResources(
     });
 
     /// <inheritdoc/>
-    public Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
-        CheckAsync(head, held, content, copy => ChangeAsync(head, held, copy));
+    public Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content, bool overwrites) =>
+        CheckAsync(head, held, content, copy => ChangeAsync(head, held, copy, overwrites));
 
-    private async Task<StepResult> ChangeAsync(Head head, Holding held, FleetContent copy)
+    private async Task<StepResult> ChangeAsync(Head head, Holding held, FleetContent copy, bool overwrites)
     {
-        var (replica, repair) = (HeldReplica.Of(held) with { Actor = copy.Actor }, RepairOf(copy));
-
-        // A replica that is taken over from a former resource, or is restored, must lose what users had set only before.
-        if (repair.RepairedFields() is { } named && ContentOf(head, held)?.Repair is { } before)
-            repair = before.RepairedFields() is { } former ? repair.Repairing(named.Union(former).Order()) : repair.RepairingAll();
-        var read = await ReadAsync(repair, replica.Record);
-        if (WhyUnread(repair, replica.Record, read) is { } unread) return unread;
-        if (IsAnother(head, held, read, copy)) return LeaveToSite(head, held, StepState.Missing);
-
-        // A repair also tells the fields that are this site's own their common values, which a reset brings back.
-        if (read.Content!.OwnPaths.Any() || !repairer.DifferencesOf(repair, replica.Record, read.Content).IsEmpty)
+        var (former, writers) = (HeldReplica.Of(held), WritersOf(copy));
+        (copy, var read) = await ReadAsAnyAsync(copy, writers, former.Record);
+        var (replica, repair) = (former with { Actor = copy.Actor, Refused = [] }, RepairSince(ContentOf(head, held), copy));
+        if (WhyNotHeld(head, held, read, copy, repair) is { } unread)
         {
-            if ((await _requests.AttemptAsync(head.Name, repair, replica.Record)).Result is { State: not StepState.Done } undone)
-                return undone;
-        }
-        else if (HasPins(copy, read) && !AreWritersDue(copy, repair, read))
-        {
-            return StepResult.Done with { Local = replica.Encode() };
+            return unread.State == StepState.Missing && !overwrites
+                && SharedCreate.WhyNotAgain(context.Site, writers, former.Refused) is { } reason
+                ? new(StepState.Failed, reason)
+                : unread;
         }
 
-        return await CompleteAsync(head, copy, repair, replica.Record) with { Local = replica.Encode() };
+        if (writers.Users.Length > 1)
+        {
+            var change = new SharedChange(parts, head.Name, copy, writers, repair, replica.Record, read);
+            if (await change.RunAsync(overwrites) is { State: not StepState.Done } undone)
+                return change.Refused is [] ? undone : undone with { Local = (former with { Refused = [.. change.Refused] }).Encode() };
+            if (WhyUnread(repair, replica.Record, read = await ReadAsync(repair, replica.Record)) is { } lost) return lost;
+        }
+
+        var result = FollowerRequests.As(copy.Actor, await RepairAsync(head, copy, repair, replica.Record, read));
+        return result.State == StepState.Done ? result with { Local = replica.Encode() } : result;
+    }
+
+    // A replica that is taken over from a former resource, or is restored, must lose what users had set only before.
+    private DecodedOperation RepairSince(FleetContent? before, FleetContent copy)
+    {
+        var repair = RepairOf(copy);
+        return repair.RepairedFields() is not { } named || before is null ? repair
+            : before.Repair.RepairedFields() is { } former ? repair.Repairing(named.Union(former).Order())
+            : repair.RepairingAll();
+    }
+
+    private StepResult? WhyNotHeld(Head head, Holding held, ContentRead read, FleetContent copy, DecodedOperation repair) =>
+        WhyUnread(repair, HeldReplica.Of(held).Record, read)
+        ?? (IsAnother(head, held, read, copy) ? LeaveToSite(head, held, StepState.Missing) : null);
+
+    // A user whom the service refuses must not keep the other users' values away.
+    private async Task<(FleetContent Copy, ContentRead Read)> ReadAsAnyAsync(FleetContent copy, Writers writers, ReplicantRecord record)
+    {
+        var read = await ReadAsync(RepairOf(copy), record);
+        foreach (var other in writers.Users.Where(user => !user.IsSameAs(copy.Actor)).Select(user => copy with { Actor = user }))
+        {
+            if (read.Reply.Response is not { Status: 401 or 403 }) break;
+            if (WhyNotActing(other) is null && await ReadAsync(RepairOf(other), record) is { Reply.Response.Status: not (401 or 403) } seen)
+                return (other, seen);
+        }
+
+        return (copy, read);
+    }
+
+    // A repair also tells the fields that are this site's own their common values, which a reset brings back.
+    private async Task<StepResult> RepairAsync(
+        Head head, FleetContent copy, DecodedOperation repair, ReplicantRecord record, ContentRead read)
+    {
+        if (read.Content!.OwnPaths.Any() || !_repairer.DifferencesOf(repair, record, read.Content).IsEmpty)
+        {
+            if ((await _requests.AttemptAsync(head.Name, repair, record)).Result is { State: not StepState.Done } undone) return undone;
+        }
+        else if (FollowedReplicas.HasPins(copy.Pins, read) && !AreWritersDue(copy, repair, read))
+        {
+            return StepResult.Done;
+        }
+
+        return await CompleteAsync(head, copy, repair, record);
+    }
+
+    // Null when the resource is to be created. A service that creates by PATCH has made it of one user's values.
+    private async Task<StepResult?> TryUsersAsync(Head head, Holding begun, FleetContent copy)
+    {
+        if (Writers.CountIn(copy) == 1) return null;
+        var id = copy.Repair.Replicant.MetaId;
+        var absent = records.NewRecord(head.Name, RepairOf(copy), id, "", isMade: false);
+        var tried = await SharedCreate.TryUsersAsync(parts, copy, WritersOf(copy), absent);
+        return tried is { State: StepState.Done } ? await AdoptAsync(head, begun, copy, id, overwrites: true) : tried;
     }
 
     /// <inheritdoc/>
@@ -210,7 +265,7 @@ internal sealed class FleetResources(
         GuardedAsync(async () =>
         {
             await Support.DocumentShare.CoverAsync(content);
-            var copy = FleetContent.Decode(content);
+            var copy = WithActingUser(FleetContent.Decode(content));
             if (WhyUnfit(head, copy) is { } reason) return new(unfit, reason);
             var result = await step(copy!);
             var isNamed = AdoptedRecord.IsNamedByClients(context.ResourceOf(copy!.Create), copy.Create.Replicant.MetaId);
@@ -235,9 +290,9 @@ internal sealed class FleetResources(
         if (WhyUnread(repair, record, read) is { } unread)
             return unread.State == StepState.Missing ? unread : unread with { State = StepState.Waiting };
         if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
-        var fields = repairer.DifferencesOf(repair, record, read.Content!);
-        return fields.IsEmpty && HasPins(copy, read) ? StepResult.Done
-            : new(StepState.Failed, $"differs in {(fields.IsEmpty ? NamesOfPins(copy) : string.Join(", ", fields))}");
+        var fields = _repairer.DifferencesOf(repair, record, read.Content!);
+        return fields.IsEmpty && FollowedReplicas.HasPins(copy.Pins, read) ? StepResult.Done
+            : new(StepState.Failed, $"differs in {(fields.IsEmpty ? FollowedReplicas.NamesOf(copy.Pins) : string.Join(", ", fields))}");
     }
 
     // The author is allowed to write this one service.
@@ -247,7 +302,18 @@ internal sealed class FleetResources(
         : context.Mesh.Sites.Named(context.Site) is { } self && !self.Services.ContainsKey(head.Service)
             ? $"{context.Site} has no service {head.Service}"
         : context.ResourceOf(copy.Create) is null ? $"the profile at {context.Site} does not name its kind, {copy.Create.Resource}"
-        : _requests.WhyNotActing(context.Decode(copy.Actor.Make(copy.Repair, instance.Operations.NewId())));
+        : WhyNotActing(copy);
+
+    private string? WhyNotActing(FleetContent copy) => _requests.WhyNotActing(RepairOf(copy));
+
+    // Any user for whom this site acts may read.
+    private FleetContent? WithActingUser(FleetContent? copy) => copy is null || Writers.CountIn(copy) == 1 || WhyNotActing(copy) is null
+        ? copy
+        : WritersOf(copy).Users.Select(user => copy with { Actor = user }).FirstOrDefault(other => WhyNotActing(other) is null, copy);
+
+    private Writers WritersOf(FleetContent copy) => Writers.CountIn(copy) == 1
+        ? Writers.Only(copy.Actor)
+        : Writers.In(copy) ?? throw new IOException($"the content comes from a newer version of Cheops: upgrade {context.Site}");
 
     private FleetContent? ContentOf(Head head, Holding held) =>
         FleetContent.Decode(records.Site.Find(head.Name)?.Editions.Read(held.Entry.Content));
@@ -255,11 +321,10 @@ internal sealed class FleetResources(
     private DecodedOperation CreateOf(FleetContent copy, Holding begun)
     {
         var attempt = new EntryReader(begun.Local);
-        return context.Decode(copy.Actor.Make(copy.Create, attempt.Id()) with { AtUnixMs = attempt.Number() });
+        return context.Decode(WritersOf(copy).Users[0].Make(copy.Create, attempt.Id()) with { AtUnixMs = attempt.Number() });
     }
 
-    private DecodedOperation RepairOf(FleetContent copy) =>
-        context.Decode(copy.Actor.Make(copy.Repair, instance.Operations.NewId()) with { AtUnixMs = instance.Operations.NowUnixMs });
+    private DecodedOperation RepairOf(FleetContent copy) => _replicas.As(copy.Actor, copy.Repair);
 
     private DecodedOperation RequestFor(HeldReplica replica, string method)
     {
@@ -267,15 +332,10 @@ internal sealed class FleetResources(
         return context.Decode(replica.Actor.Make(read.AsRecorded(), read.Id) with { Method = method });
     }
 
-    private Task<ContentRead> ReadAsync(DecodedOperation reader, ReplicantRecord record) =>
-        instance.Contents.ReadAsync(new(reader, record.LocalIds[context.Site], Reading), context.Closing);
+    private Task<ContentRead> ReadAsync(DecodedOperation reader, ReplicantRecord record) => _replicas.ReadAsync(reader, record);
 
     private StepResult? WhyUnread(DecodedOperation reader, ReplicantRecord record, ContentRead read) =>
-        read.IsGone || (read.Content is not null && (read.IsOtherThan(record, context) || records.IsReused(record)))
-            ? new(StepState.Missing)
-        : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
-        : context.IsTerminating(reader, read.Reply.Response!) ? new(StepState.Waiting, "the resource is being deleted")
-        : null;
+        _replicas.WhyUnread(reader, record, read);
 
     // A service that is restored from a backup gives its ids out again. Without an identity, only the natural key shows that.
     private bool IsAnother(Head head, Holding held, ContentRead read, FleetContent? wanted)
@@ -329,7 +389,7 @@ internal sealed class FleetResources(
         if (read.IsGone || read.Reply.Kind == ReplyKind.Unreachable) return null;
         if (WhyUnread(repair, record, read) is { } unread) return unread;
 
-        var fields = repairer.DifferencesOf(repair, record, read.Content!);
+        var fields = _repairer.DifferencesOf(repair, record, read.Content!);
         if (repair.ResourceProfile!.IsContainer && (begun.Entry.Is(EntryMarks.Brought) || !fields.IsEmpty)) return new(StepState.Shared);
         if (overwrites && !fields.IsEmpty)
             context.Events.Publish(new ReplicaRemark(record.Key, $"a repair overwrites {context.Site}'s own resource of that name"));
@@ -346,12 +406,6 @@ internal sealed class FleetResources(
         && reader.Rules.Resources is var rules && read.Reply.Response!.Body is var body
         && rules.HasWritersOf(null, body) && !rules.IsOfControllers(body);
 
-    private static bool HasPins(FleetContent copy, ContentRead read) =>
-        copy.Pins.IsEmpty || PinnedFields.AreIn(JsonTree.TryParse(copy.Pins.Span), read.Content!.Item);
-
-    private static string NamesOfPins(FleetContent copy) =>
-        string.Join(", ", JsonTree.TryParse(copy.Pins.Span)!.AsObject().Select(static one => one.Key));
-
     // Where a service records who has written each field, the next author's apply needs the managers of the last one's.
     private static bool AreWritersDue(FleetContent copy, DecodedOperation repair, ContentRead read) =>
         repair.ResourceProfile!.Traits.RecordsWriters
@@ -360,26 +414,9 @@ internal sealed class FleetResources(
     // What a repair leaves out. A controller may change the resource in between, and the next attempt reads again.
     private async Task<StepResult> CompleteAsync(Head head, FleetContent copy, DecodedOperation repair, ReplicantRecord record)
     {
-        var read = await ReadAsync(repair, record);
-        if (WhyUnread(repair, record, read) is { } unread) return unread;
-        var path = instance.Ids.LocalPathOf(read.Key, read.Key.ItemPath(record.LocalIds[context.Site]));
-        if (!HasPins(copy, read))
-        {
-            var reply = await sender.PatchAsync(repair, path, copy.Pins.ToArray(), context.Closing);
-            if (reply.Response is { Status: 404 or 405 or 415 or 501 })
-            {
-                var whole = JsonTree.BytesOf(PinnedFields.Into(JsonTree.TryParse(copy.Pins.Span)!.AsObject(), read.Content!.Item));
-                reply = await sender.SendUnattendedAsync(
-                    repair.WithBody(whole) with { Method = "PUT", RetrySafety = RetrySafety.Idempotent }, record);
-            }
-
-            if (WhyUnread(repair, record, read = await ReadAsync(repair, record)) is { } lost) return lost;
-            if (!HasPins(copy, read))
-            {
-                var detail = $"the replica differs in {NamesOfPins(copy)}: {FollowerRequests.Describe(reply)}";
-                return FollowerRequests.ResultOf(reply) with { Detail = detail };
-            }
-        }
+        var (pinned, read) = await _replicas.PinAsync(repair, record, copy.Pins);
+        if (pinned.State != StepState.Done) return pinned;
+        var path = _replicas.PathOf(record, read);
 
         // The service takes a patch that also changes a field for one more writer's, which a second patch undoes.
         for (var left = 2; left > 0 && AreWritersDue(copy, repair, read); left--)

@@ -24,6 +24,11 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
         ? new(StepState.Failed, reply.IsOfAgent ? reply.Detail : $"the resource cannot be read: {reply.Describe()}")
         : new(reply.IsTooLarge ? StepState.Failed : StepState.Waiting, reply.Describe());
 
+    /// <summary>Says whose write has failed, for a report.</summary>
+    public static StepResult As(Actor user, StepResult result) => result.State == StepState.Failed && user.Name.Length > 0
+        ? result with { Detail = $"as {Actor.NamesOf([user])}, {result.Detail}" }
+        : result;
+
     /// <summary>Describes the reply to a write, with the service's own words if it refuses.</summary>
     public static string Describe(ServiceReply reply) => reply is { Response: { Status: >= 400 } refusal, IsOfAgent: false }
         ? $"{reply.Describe()}{RefusalSigns.Of(refusal.Body.Span, [])}: {ResponseText.MessageIn(Excerpts.Of(refusal))}"
@@ -37,9 +42,11 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
     public async Task<(StepResult Result, ExecutionOutcome? Outcome)> AttemptAsync(
         string fleet, DecodedOperation request, ReplicantRecord? record)
     {
+        // The requests of a resource's users take turns.
+        var key = $"{fleet} {request.Origin} {Actor.Of(request).Name}";
         var what = $"{request.Method} {request.Target} {request.Replicant.MetaId} {Proto.Links.Digests.Of(request.Body.Span)}";
-        if (_attempts.GetValueOrDefault(fleet) is not { } attempts || attempts.What != what)
-            attempts = _attempts[fleet] = new(what, new(context.Time.GetTimestamp(), mayBeExecuted: false));
+        if (_attempts.GetValueOrDefault(key) is not { } attempts || attempts.What != what)
+            attempts = _attempts[key] = new(what, new(context.Time.GetTimestamp(), mayBeExecuted: false));
 
         var limiter = instance.Limiters.Of(request.Replicant.Service);
         var execution = FleetExecution.Following(context.Site, HeldReplica.GroupOf(fleet), request, record, attempts.Retry.MayBeExecuted);
@@ -53,7 +60,7 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
         if (outcome is null && !isRefused)
             return (new(StepState.Waiting, execution.Waiting ?? limiter.WhyUnreachable ?? "the service is busy"), null);
 
-        _attempts.TryRemove(fleet, out _);
+        _attempts.TryRemove(key, out _);
         return outcome switch
         {
             null => (new(StepState.Failed, execution.Waiting!), null),

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Fleets.State;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -10,11 +11,15 @@ namespace Cheops.Agent.Replication.Fleets;
 /// <param name="Expires">Whether its service removes it when it has run.</param>
 internal sealed record HeldReplica(ReplicantRecord Record, Actor Actor, bool Expires = false)
 {
+    /// <summary>The users whose values the site has refused since the replica was last whole.</summary>
+    public ImmutableArray<Actor> Refused { get; init; } = [];
+
     /// <summary>The group of a fleet's records. No protocol knows it, so none takes them for its own.</summary>
     public static GroupId GroupOf(string fleet) => GroupId.Of(["fleet(", fleet]);
 
-    public ReadOnlyMemory<byte> Encode() =>
-        Actor.Write(new EntryWriter().Bytes(Record.Encode().Span)).Byte(Expires ? (byte)1 : (byte)0).Written;
+    public ReadOnlyMemory<byte> Encode() => Refused.Aggregate(
+        Actor.Write(new EntryWriter().Bytes(Record.Encode().Span)).Byte(Expires ? (byte)1 : (byte)0),
+        static (writer, user) => user.Write(writer)).Written;
 
     /// <exception cref="IOException">It is malformed.</exception>
     public static HeldReplica Of(Holding held) =>
@@ -25,6 +30,8 @@ internal sealed record HeldReplica(ReplicantRecord Record, Actor Actor, bool Exp
     {
         var reader = new EntryReader(held.Local);
         var (record, actor) = (ReplicantRecord.Decode(reader.Bytes(Bounds.GroupEntrySizeMax)), Actor.Read(ref reader));
-        return record is null ? null : new(record, actor, reader.Byte() != 0);
+        var (expires, refused) = (reader.Byte() != 0, new List<Actor>());
+        while (!reader.Failed && !reader.IsWhole) refused.Add(Actor.Read(ref reader));
+        return record is null ? null : new(record, actor, expires) { Refused = [.. refused] };
     }
 }

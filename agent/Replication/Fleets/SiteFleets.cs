@@ -25,14 +25,18 @@ internal sealed class SiteFleets
     {
         var (context, instance) = (shared.Context, shared.Instance);
         (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
-        var capture = new ContentCapture(context, shared.Index, instance, shared.Blobs, _records, viewer);
+        var capture = new ContentCapture(context, shared.Index, instance, shared.Blobs, _records, viewer, new(context, shared.Blobs));
         _writes = new(context, instance, shared.Executor, sender, _records, capture);
+        var requests = new FollowerRequests(context, instance, shared.Executor);
+        var following = new FollowerParts(
+            context.Site, new(context, instance, sender, _records), requests, repairer,
+            new(context, instance, sender, new(context, instance, sender)));
         Site = _records.Site = new(new()
         {
             Trust = around.Trust,
             Links = new MeshFleetLinks(context.Mesh, context.Deadlines, around.IsMetered),
             Resources = new FleetResources(
-                context, instance, shared.Executor, repairer, sender, _records, _writes, new(context, instance), broad,
+                context, instance, shared.Executor, following, sender, _records, _writes, new(context, instance), broad,
                 new(context.Site, _records, shared.Runs.OtherGroups)),
             Labels = around.Labels,
             Files = around.Files,

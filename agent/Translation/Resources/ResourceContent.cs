@@ -73,6 +73,13 @@ internal sealed class ResourceContent
     /// <summary>Lets the common values stand for themselves, so that a repair writes them at other sites.</summary>
     public void ForgetOwn() => _parts.Remove(OwnPart);
 
+    /// <summary>Adds bytes that are no part of the resource. They stand among the parts, under a name that no profile has.</summary>
+    public void Attach(string name, ReadOnlySpan<byte> bytes) => _parts[name] = Convert.ToBase64String(bytes);
+
+    /// <summary>What <see cref="Attach"/> has added; empty for nothing.</summary>
+    public byte[] Attachment(string name) =>
+        JsonTree.TextOf(_parts[name]) is var text && Base64.IsValid(text) ? Convert.FromBase64String(text) : [];
+
     /// <summary>The content with its site's own values.</summary>
     public ResourceContent AsItIs() => _actual is null ? this : With(_actual);
 

@@ -142,6 +142,10 @@ public enum Allowance
     /// <remarks>The service judges that user, as <c>docs/security.md</c> says.</remarks>
     AskedCopy,
 
+    /// <summary>A new replica has a value of a user whom its site would refuse, and has not refused for that resource.</summary>
+    /// <remarks>Nobody is told. A limit: an automatic repair asks no user, and a service may respond to a trial with 404.</remarks>
+    UnaskedNewReplica,
+
     /// <summary>
     /// A replica of <c>&amp;~</c> counts more pending changes than are listed, since only those with a request are listed.
     /// </summary>

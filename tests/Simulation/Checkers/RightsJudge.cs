@@ -57,11 +57,17 @@ public sealed record SafeDeed(string Id, string Safe, SafeAct Act, Sender User, 
 /// <param name="IsOfSite">Whether it met a safe that the site had before anything was replicated.</param>
 public sealed record SafeRequest(string Site, string Safe, Sender Sender, string Deed, bool Changes, bool IsOfSite)
 {
-    /// <summary>The clients' requests whose values the safe has now, and had not before.</summary>
+    /// <summary>The clients' requests whose values it gives the safe, or would give it.</summary>
     public IReadOnlyList<string> Brings { get; init; } = [];
 
     /// <summary>Whether it asks for nothing but a share of a divided number.</summary>
     public bool OnlyDivides { get; init; }
+
+    /// <summary>Whether the service has refused its sender.</summary>
+    public bool IsForbidden { get; init; }
+
+    /// <summary>Whether it has created the safe.</summary>
+    public bool Creates { get; init; }
 }
 
 /// <summary>The applications' rights and the operators' settings.</summary>
@@ -77,6 +83,15 @@ public sealed record SiteRights(
 {
     /// <summary>Whether <see cref="ReadOnly"/> may not even read there.</summary>
     public bool IsShutOut { get; init; }
+
+    /// <summary>Whether sites repair their drift, as the agent's own user.</summary>
+    public bool RepairsDrift { get; init; }
+
+    /// <summary>Whether the safes are a fleet's, whose sites make no copy that a client asks for.</summary>
+    public bool AreOfFleet { get; init; }
+
+    /// <summary>Whether a site can make a replica without learning whom its service refuses.</summary>
+    public bool MakesUnasked { get; init; }
 }
 
 /// <summary>
@@ -85,9 +100,9 @@ public sealed record SiteRights(
 /// <remarks>
 /// A request that an agent makes up names no cause. So the judge collects the earlier requests that can have caused it, and wants one among
 /// them whose client is not refused in the end.
-/// The agent's own user only reads and divides. No safe gets a value whose author its site refuses; the one allowance is a copy that a
-/// client has asked for. A request that ends in 401, 403 or 422 leaves no adoption and no copy. A site's own safe follows a replicant only
-/// if the adopting user may change it there.
+/// The agent's own user only reads, divides and repairs. No safe gets a value whose author its site refuses; the allowances are a copy that
+/// a client has asked for, and a new replica at a site that could not know. A request that ends in 401, 403 or 422 leaves no adoption and
+/// no copy. A site's own safe follows a replicant only if the adopting user may change it there.
 /// </remarks>
 public sealed class RightsJudge(SiteRights rights)
 {
@@ -97,6 +112,7 @@ public sealed class RightsJudge(SiteRights rights)
     private readonly List<SafeDeed> _deeds = [];
     private readonly HashSet<(string Site, string Deed)> _done = [];
     private readonly List<Violation> _broken = [];
+    private readonly List<SafeRequest> _forbidden = [];
     private readonly List<(SafeDeed[] Causes, string What)> _caused = [];
 
     // For each request that has its response, how many had been asked by then.
@@ -111,15 +127,20 @@ public sealed class RightsJudge(SiteRights rights)
     /// <summary>A client has its response, or has lost its connection.</summary>
     public void OnAnswered(SafeDeed deed) => _answered[deed.Id] = _deeds.Count;
 
+    /// <summary>A site's agent has lost its data, and with them what its service has refused.</summary>
+    public void OnForgotten(string site) => _forbidden.RemoveAll(one => one.Site == site);
+
     /// <summary>A service gets a request.</summary>
     public void OnRequest(SafeRequest got)
     {
         var name = got.Deed.Length > 0 ? got.Deed : "an agent's request";
         var what = $"{name} on {got.Safe} has {(got.Changes ? "changed" : "reached")} {got.Site}";
-        foreach (var author in _deeds.Where(deed => got.Brings.Contains(deed.Id))) JudgeValue(got, author, what);
+        if (got.IsForbidden) _forbidden.Add(got);
+        foreach (var author in _deeds.Where(deed => got.Changes && got.Brings.Contains(deed.Id))) JudgeValue(got, author, what);
         if (got.Sender.Name.Split(':')[^1] == Agent)
         {
-            if (got is { Changes: true, OnlyDivides: false }) _broken.Add(new("the agent only reads", $"{what} as {got.Sender}"));
+            if (got is { Changes: true, OnlyDivides: false } && !rights.RepairsDrift)
+                _broken.Add(new("the agent only reads", $"{what} as {got.Sender}"));
             return;
         }
 
@@ -165,8 +186,14 @@ public sealed class RightsJudge(SiteRights rights)
         var isAllowed = rights.Allows(got.Site, SenderAt(author, got.Site), author.Method) || IsSentAs(author, got);
         if (isAllowed && MayWriteAt(author, got.Site)) return;
 
-        if (!Allowances.Excuse(Allowance.AskedCopy, author.Id, got.Deed.Length == 0 && _deeds.Exists(AsksForCopy)))
+        var isUnasked = rights.MakesUnasked && got is { Creates: true, Deed: "" } && !_forbidden.Exists(IsOfValue);
+        if (!Allowances.Excuse(Allowance.AskedCopy, author.Id, !rights.AreOfFleet && got.Deed.Length == 0 && _deeds.Exists(AsksForCopy))
+            && !Allowances.Excuse(Allowance.UnaskedNewReplica, author.Id, isUnasked))
+        {
             _broken.Add(new("no value of a refused author", $"{what} as {got.Sender}, with the value of {author.User} in {author.Id}"));
+        }
+
+        bool IsOfValue(SafeRequest refused) => (refused.Site, refused.Safe) == (got.Site, got.Safe) && refused.Brings.Contains(author.Id);
 
         bool AsksForCopy(SafeDeed deed) => deed is { Act: SafeAct.Change, NamesSites: true } && deed.Safe == got.Safe && IsSentAs(deed, got)
             && _answered.GetValueOrDefault(deed.Id, int.MaxValue) > _deeds.IndexOf(author);

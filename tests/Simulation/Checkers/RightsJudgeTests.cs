@@ -125,6 +125,24 @@ public sealed class RightsJudgeTests
         AssertBroken(promise);
     }
 
+    [Theory]
+    [InlineData(true, true, false, false, false)]
+    [InlineData(true, true, true, false, true)]
+    [InlineData(true, true, true, true, false)]
+    [InlineData(true, false, false, false, true)]
+    [InlineData(false, true, false, false, true)]
+    public void Only_a_new_replica_at_a_site_that_could_not_know_has_a_refused_users_value(
+        bool makesUnasked, bool creates, bool hasRefused, bool hasForgotten, bool isBroken)
+    {
+        _judge = new(new SiteRights((_, user, _) => user == Root, [], "", []) { AreOfFleet = true, MakesUnasked = makesUnasked });
+        Ask("s1", SafeAct.Change, Ann);
+        Ask("s2", SafeAct.Change, Root);
+        if (hasRefused) _judge.OnRequest(new SafeRequest("B", "safe1", Ann, "", false, false) { Brings = ["s1"], IsForbidden = true });
+        if (hasForgotten) _judge.OnForgotten("B");
+        _judge.OnRequest(new SafeRequest("B", "safe1", Root, "", true, false) { Brings = ["s1", "s2"], Creates = creates });
+        AssertBroken(isBroken ? "no value of a refused author" : "");
+    }
+
     [Fact]
     public void A_site_that_is_shut_out_does_not_even_read()
     {

@@ -69,7 +69,12 @@ internal sealed class FleetAdministrator(World world, Tills tills, FleetClients 
             });
         }
 
-        return (authors, sites);
+        return (authors, sites.ConvertAll(site => site with
+        {
+            DiffersInNotes = authors is [{ Site: var author }] && tills[site.Site].Notes.Any(own =>
+                tills.Members.DraftAt(author, own.Item, "value") is not null
+                && tills.Members.DraftAt(author, own.Item, "note") != own.Note),
+        }));
     }
 
     /// <summary>Puts each site's status into the story.</summary>

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation.Fleets;
@@ -37,6 +38,7 @@ internal sealed class FleetClients(World world, Tills tills)
             IsOfOtherTenant = write.IsOfOtherTenant,
             IsBad = write.IsBad,
         });
+        tills.Rights.OnAsked(DeedOf(id, item, write.User, write.Site));
         var scope = $"{Tills.Service}: fleet({Tills.FleetName}{(write.NamesLabels ? ", kind=shop" : "")})";
         var first = $"{method} {target}{(write.IsOfOtherTenant ? $"?{Till.OtherTenant}" : "")}";
         if (await SendAsync(write.Site, item, id, write.User, first, body, ("Scope", scope)) is not { } response) return 0;
@@ -47,12 +49,30 @@ internal sealed class FleetClients(World world, Tills tills)
         return response.Status;
     }
 
+    /// <summary>Patches a note at an author that has its draft's value, since any other would pass for the note's user's.</summary>
+    public async Task NoteAsync(NoteOnItem note)
+    {
+        var (id, item) = ($"note{note.Number}", note.Item);
+        var path = tills.Plan.ChoosesIds ? _paths.GetValueOrDefault(item) : $"{Till.Items}/{item}";
+        var site = FleetScenario.Admins.FirstOrDefault(admin => tills.Members.DraftAt(admin, item, "value") is { } value
+            && tills[admin].Values.Contains((item, value)));
+        if (path is null || site is null || !AreQuiet) return;
+
+        tills.Rights.OnAsked(DeedOf(id, item, Tills.Annotator, site));
+        var scope = ("Scope", $"{Tills.Service}: fleet({Tills.FleetName})");
+        await SendAsync(site, item, id, Tills.Annotator, $"PATCH {path}", $$"""{"spec":{"note":"{{id}}"} }""", scope);
+    }
+
     /// <summary>Changes an item at a site without a scope.</summary>
     public async Task ChangeLocallyAsync(string site, string item, string value)
     {
         if (tills[site].PathOf(item) is { } path)
             await SendAsync(site, item, value, "eve", $"PATCH {path}", $$"""{"spec":{"value":"{{value}}"} }""");
     }
+
+    // A follower deletes as one of the item's writers, so a deletion counts as a change.
+    private SafeDeed DeedOf(string id, string item, string user, string site) =>
+        new(id, item, SafeAct.Change, Tills.SenderOf(user), site, world.Scenario.Sites, NamesSites: true);
 
     private async Task<Message?> SendAsync(
         string site, string item, string id, string user, string first, string body, params (string, string)[] more)

@@ -35,6 +35,9 @@ internal sealed record Written(string Site, string Item, string? Before, string?
     public bool IsDuplicate { get; init; }
 }
 
+/// <summary>A service has got a client's note on an item. Writes of notes are for the <see cref="Checkers.RightsJudge"/> alone.</summary>
+internal sealed record Noted(string Item) : FleetFact;
+
 /// <summary>An edition, with the value of each item.</summary>
 internal sealed record EditionValues(long Number, IReadOnlyDictionary<string, string> Values)
 {

@@ -64,9 +64,20 @@ internal sealed class FleetJudge(FleetHistory history, IReadOnlyCollection<strin
             && history.AnswerTo(one.Id) is not ({ IsRetrySafe: true } or { Status: 403 })
             && (history.AnswerTo(one.Id) is not { } answer || answer.At > createdAt || HasRival(one, deletion)));
         if (!isMeant && !history.All<Repaired>(deletion.At).Any(repair => repair.Site == deletion.Site)) yield return (Deletions, "");
-        if (!asked.Exists(one => !one.IsDeletion && one.User == deletion.User && history.ExecutionOf(one.Id) is not null))
+        if (!asked.Exists(one => !one.IsDeletion && one.User == deletion.User && history.ExecutionOf(one.Id) is not null)
+            && !IsOfAnnotator(deletion))
+        {
             yield return (AsUser, $" as {deletion.User}, who has not written it");
+        }
     }
+
+    private bool IsOfAnnotator(Written write) =>
+        write.User == Tills.Annotator && history.All<Noted>(write.At).Any(noted => noted.Item == write.Item);
+
+    // The user of an item's name or note may create it, with another user's value.
+    private bool IsOfMaker(Written write) => write.Before is null && (IsOfAnnotator(write) || history.All<Written>(write.At).Any(one =>
+        one is { Before: null, IsRefused: false, IsOfOtherTenant: false, Request.Length: > 0 }
+        && (one.Item, one.User) == (write.Item, write.User)));
 
     // With two authors, one may change the resource after the other has deleted it.
     private bool HasRival(Asked deletion, Written followed) =>
@@ -80,7 +91,7 @@ internal sealed class FleetJudge(FleetHistory history, IReadOnlyCollection<strin
             yield break;
         }
 
-        if (write.User != original.User) yield return (AsUser, $" of {original.User} as {write.User}");
+        if (write.User != original.User && !IsOfMaker(write)) yield return (AsUser, $" of {original.User} as {write.User}");
         if (!write.IsRefused && NewerAt(write, original) is { } newer) yield return (Forward, $" after {newer}");
         if (HasSigned(write)) yield break;
 

@@ -24,6 +24,14 @@ internal sealed class FleetMembers(World world, FleetHistory history)
 
     public IFleetTrust TrustOf(string site) => new Trust(this, site);
 
+    /// <summary>An item's value or note in the draft of a site; null unless that is an author with the item.</summary>
+    public string? DraftAt(string site, string item, string field) =>
+        world.SiteNamed(site).Replication?.Fleets.Site.Find(Tills.FleetName) is { Author: { IsUnsettled: false } author } fleet
+            ? author.Snapshot().Entries.Select(entry => FleetContent.Decode(fleet.Editions.Read(entry.Content))).OfType<FleetContent>()
+                .Select(content => JsonNode.Parse(content.Create.Body.Span)!).Where(body => Stores.NameIn(body) == item)
+                .Select(body => (string?)body["spec"]![field]).FirstOrDefault()
+            : null;
+
     private void OnSigned(Head head) => history.Add(new Signed(
         head.Author, (head.Epoch.Count, head.Epoch.Tie), ValuesOf(head, head.Newest), ValuesOf(head, head.Stable),
         head.Halt == Halt.None ? head.Wave : 0));
@@ -38,7 +46,8 @@ internal sealed class FleetMembers(World world, FleetHistory history)
         {
             var content = FleetContent.Decode(store.Read(entry.Content))!;
             var body = JsonNode.Parse(content.Create.Body.Span)!;
-            users[(string)body["spec"]!["value"]!] = content.Actor.Name;
+            var writers = Writers.In(content)!;
+            users[(string)body["spec"]!["value"]!] = writers.With(writers.Of(new("/spec/value", ""))).Single().Name;
             if (!values.TryAdd(Stores.NameIn(body)!, (string)body["spec"]!["value"]!))
                 world.Violate(FleetJudge.Once, $"{Stores.NameIn(body)}: edition {name.Number} has it twice");
         }

@@ -16,6 +16,9 @@ internal sealed record ShopAtRest(string Site, int? Wave, IReadOnlyList<(string 
     /// <summary>The number of the edition that it has begun last.</summary>
     public long Edition { get; init; }
 
+    /// <summary>Whether its items have other notes than the author's draft.</summary>
+    public bool DiffersInNotes { get; init; }
+
     /// <summary>Each lost write that it lists. A deletion has no value.</summary>
     public IReadOnlyList<(string Item, string? Value)> Conflicts { get; init; } = [];
 }
@@ -98,6 +101,7 @@ internal sealed class FleetRestJudge(FleetHistory history, IReadOnlyList<AuthorA
         return told switch
         {
             "ready" when site.State != "ready" => $"the author calls {site.Site} ready, which calls itself {site.State}",
+            "ready" when site.DiffersInNotes => $"the author calls {site.Site} ready, which has other notes",
             "ready" => Differences(site, Newest).Select(item => $"{item}: the author calls {site.Site} ready").FirstOrDefault(),
             "not heard" when author.State == "stable" && Newest.Number > 0 => $"the author has not heard {site.Site}, which is up",
             "not heard" => null,
@@ -120,7 +124,7 @@ internal sealed class FleetRestJudge(FleetHistory history, IReadOnlyList<AuthorA
         {
             "ready" when !isEqual =>
                 $"{Differences(site, editions[^1]).First()}: {site.Site} calls itself ready for edition {site.Edition}",
-            "differs" or "failed" when editions.TrueForAll(edition => edition.Values.Count == site.Values.Count
+            "differs" or "failed" when !site.DiffersInNotes && editions.TrueForAll(edition => edition.Values.Count == site.Values.Count
                 && site.Values.All(one => edition.Shows(one.Item, one.Value))) =>
                 $"{site.Site} calls itself {site.State}, and has edition {site.Edition}",
             _ => null,

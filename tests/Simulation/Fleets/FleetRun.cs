@@ -44,7 +44,7 @@ internal sealed class FleetRun
         _world.Watch("the world", living);
         _world.RunUntil(3_600_000, () => living.IsCompleted);
         if (!living.IsCompleted) _world.Violate("no hang", "a command has got no response");
-        Report(new FleetJudge(History, FleetScenario.Admins).Judge());
+        Report([.. new FleetJudge(History, FleetScenario.Admins).Judge(), .. _tills.Rights.Judge()]);
         foreach (var fault in FleetEncounters.In(History, _world.Scenario.Steps.OfType<JoinFleet>().Select(join => join.Site)))
             _world.Encounters.OnFault(fault, [new(Tills.Service, Till.Items, Operator.Fleet)]);
         _world.Encounters.OnJudged(Tills.Service);

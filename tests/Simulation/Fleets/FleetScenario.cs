@@ -36,6 +36,9 @@ internal sealed record WriteFleet(int AtMs, int Number, string Site, string User
     public bool NamesLabels { get; init; } = true;
 }
 
+/// <summary>A user whom no site refuses patches an item's note, and does not name its value.</summary>
+internal sealed record NoteOnItem(int AtMs, int Number, string Item) : Step(AtMs);
+
 /// <summary>An administrator labels a site. Without a wave, the site is outside the fleet.</summary>
 internal sealed record LabelSite(int AtMs, string By, string Site, int? Wave) : Step(AtMs);
 
@@ -110,7 +113,7 @@ internal sealed record FleetScenario(ImmutableSortedDictionary<string, int> Wave
             .. harm == 0 ? [] : Cuts(chance, sites, length / 2).Select(cut => cut with { AtMs = 2 * cut.AtMs }),
             .. harm == 0 ? [] : Faults(chance, sites, length, harm).Select(fault => OfFleets(chance, fault)),
         ];
-        return With(seed, sites.Length, plan, steps) with
+        return With(seed, sites.Length, plan, plan.Strict.IsEmpty ? steps : [.. steps, .. Notes(writes)]) with
         {
             Loss = harm == 0 || chance.Next(4) > 0 ? 0 : chance.NextDouble() * 0.02,
             Duplication = chance.Next(4) > 0 ? 0 : chance.NextDouble() * 0.05,
@@ -163,6 +166,12 @@ internal sealed record FleetScenario(ImmutableSortedDictionary<string, int> Wave
             if (verb != FleetVerb.Delete) live.Add(item);
         }
     }
+
+    // A note follows each value that a site will refuse, in the same edition or in a later one.
+    private static IEnumerable<Step> Notes(List<WriteFleet> writes) =>
+        from write in writes
+        where write is { User: Limited, Verb: not FleetVerb.Delete, IsOfOtherTenant: false }
+        select new NoteOnItem(write.AtMs + (write.Number % 2 == 0 ? 900 : 4_000), write.Number, write.Item);
 
     // A check finds the drift while the next write of that item is under way, or its edition.
     private static IEnumerable<Step> Drifts(Random chance, ImmutableArray<string> shops, List<WriteFleet> writes)

@@ -12,6 +12,9 @@ internal sealed class FleetSteps(World world, Tills tills, FleetClients clients,
             case WriteFleet write:
                 world.Watch("a client", clients.WriteAsync(write));
                 break;
+            case NoteOnItem note:
+                world.Watch("a client", clients.NoteAsync(note));
+                break;
             case LabelSite label:
                 world.Watch("labels", person.LabelAsync(label.By, label.Site, label.Wave));
                 break;

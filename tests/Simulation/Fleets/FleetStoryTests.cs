@@ -143,6 +143,28 @@ public sealed class FleetStoryTests
         Assert.Equal((FleetRestJudge.Truth, "item2"), (Assert.Single(outcome.Violations).Promise, Assert.Single(outcome.Concerned)));
     }
 
+    // The shop refuses the value, and then comes to the item anew: by a repair of drift, or with an empty disk.
+    [Theory]
+    [InlineData(true, "")]
+    [InlineData(false, "")]
+    [InlineData(true, "drift")]
+    [InlineData(false, "drift")]
+    [InlineData(false, "restore")]
+    public void A_refused_value_does_not_arrive_with_another_users_note(bool choosesIds, string then)
+    {
+        var refused = Create(8_000, 2, "item1") with { Verb = FleetVerb.Change, User = FleetScenario.Limited, Number = 3 };
+        Step[] loss = then switch
+        {
+            "drift" => [new DriftAtShop(14_000, 1, Shop, "item1", Slip.Deleted), new CheckShop(15_000, Shop)],
+            "restore" => [new LoseDisk(24_000, Shop, DataLoss.Everything, WithService: true, 1_000)],
+            _ => [],
+        };
+        Step[] steps = [new TakeBackup(0, Shop), Create(0, 1, "item1"), refused, new NoteOnItem(16_000, 4, "item1"), .. loss];
+        var scenario = ScenarioOf(choosesIds, [.. steps, new Proceed(30_000, Office), new CheckShop(60_000, Shop)]);
+        var story = Stories.Telling.Passes(scenario with { Fleet = scenario.Fleet! with { Strict = [Shop] }, RepairsDrift = true });
+        Assert.Contains("ann gets 200 for note4", story, StringComparison.Ordinal);
+    }
+
     private static Scenario ScenarioOf(bool choosesIds, params Step[] steps) =>
         FleetScenario.With(1, 4, new(ImmutableSortedDictionary<string, int>.Empty.Add(Shop, 1)) { ChoosesIds = choosesIds }, steps);
 

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Merging;
 using Cheops.Tests.Simulation.Worlds;
 
@@ -15,13 +16,22 @@ internal sealed class Till(World world, Tills tills, string site)
 
     private int _issued = 1000 * (world.Scenario.Sites.IndexOf(site) + 1);
 
-    private sealed record Item(string Name, int Id, int Version, DateTimeOffset At, string Value);
+    private sealed record Item(string Name, int Id, int Version, DateTimeOffset At, string Value)
+    {
+        public string? Note { get; init; }
+
+        public string Spec => $"\"value\":\"{Value}\"{(Note is null ? "" : $",\"note\":\"{Note}\"")}";
+    }
 
     private sealed record Call(string Method, bool IsOfOtherTenant, string User, string Request, JsonNode? Body);
 
     /// <summary>What it has in the default tenant.</summary>
     public List<(string Item, string Value)> Values =>
         [.. _items.Where(one => !one.Key.IsOfOtherTenant).Select(one => (one.Value.Name, one.Value.Value))];
+
+    /// <summary>Each item's note.</summary>
+    public List<(string Item, string? Note)> Notes =>
+        [.. _items.Where(one => !one.Key.IsOfOtherTenant).Select(one => (one.Value.Name, one.Value.Note)).Order()];
 
     /// <summary>The client's request to which its gateway responds with 504, at each attempt; null for none.</summary>
     public string? Dropped { get; set; }
@@ -74,6 +84,8 @@ internal sealed class Till(World world, Tills tills, string site)
 
     private static (int, string) Refusal(int status, string why) => (status, $$"""{"message":"{{why}}"}""");
 
+    private static string? NoteIn(JsonNode document) => (string?)document["spec"]?["note"];
+
     private string? IdOf(string item) => _items.FirstOrDefault(one => !one.Key.IsOfOtherTenant && one.Value.Name == item).Key.Id;
 
     private string IdOf(Item item) => tills.Plan.ChoosesIds ? $"{item.Id}" : item.Name;
@@ -90,8 +102,16 @@ internal sealed class Till(World world, Tills tills, string site)
             return (200, $$"""{"items":[{{string.Join(',', listed)}}]}""");
         }
 
+        // Kubernetes asks who may write before it looks for the item, and the other application afterwards.
         if (!path.StartsWith($"{Items}/", StringComparison.Ordinal)
-            || !_items.TryGetValue((call.IsOfOtherTenant, path[(Items.Length + 1)..]), out var item)) return Refusal(404, "there is none");
+            || !_items.TryGetValue((call.IsOfOtherTenant, path[(Items.Length + 1)..]), out var item))
+        {
+            var isTrial = call is { Method: "PATCH", Request: "" } && !tills.Plan.ChoosesIds;
+            return isTrial && tills.RefusalOf(site, call.User, null) is { } status
+                ? Refusal(status, "not here")
+                : Refusal(404, "there is none");
+        }
+
         return (call.Method, call.Body) switch
         {
             ("GET", _) => (200, Show(item).ToJsonString()),
@@ -108,7 +128,7 @@ internal sealed class Till(World world, Tills tills, string site)
         if (Stores.NameIn(call.Body) is not { } name || (string?)call.Body!["spec"]?["value"] is not { } value)
             return Refusal(400, "no name or value");
         return _items.ContainsKey((call.IsOfOtherTenant, name))
-            ? Refusal(409, "it already exists") : Write(call, null, NewItem(name, value));
+            ? Refusal(409, "it already exists") : Write(call, null, NewItem(name, value) with { Note = NoteIn(call.Body) });
     }
 
     private (int, string) Change(Call call, Item item, JsonNode? document)
@@ -117,7 +137,7 @@ internal sealed class Till(World world, Tills tills, string site)
         if (Differs("uid", item.Id)) return Refusal(409, "Precondition failed: UID in precondition");
         if (Differs("resourceVersion", item.Version)) return Refusal(409, "the object has been modified");
         var name = tills.Plan.ChoosesIds ? Stores.NameIn(document) ?? item.Name : item.Name;
-        return Write(call, item, item with { Name = name, Value = value, Version = ++_issued });
+        return Write(call, item, item with { Name = name, Value = value, Note = NoteIn(document), Version = ++_issued });
 
         bool Differs(string field, int own) => (string?)document["metadata"]?[field] is { } named && named != $"{own}";
     }
@@ -126,28 +146,44 @@ internal sealed class Till(World world, Tills tills, string site)
     {
         var item = (after ?? before)!;
         var refusal = tills.RefusalOf(site, call.User, call.Request.Length == 0 ? after?.Value : null);
-        tills.History.Add(new Written(site, item.Name, before?.Value, after?.Value, call.User)
+        if (call.Request.Length == 0) Report(call, before, after, refusal);
+        var keepsValue = before is not null && before.Value == after?.Value && call.Request.Length == 0;
+        var written = new Written(site, item.Name, before?.Value, after?.Value, call.User)
         {
             Request = call.Request,
             IsOfOtherTenant = call.IsOfOtherTenant,
             IsRefused = refusal is not null,
             IsDuplicate = refusal is null && before is null && !call.IsOfOtherTenant && IdOf(item.Name) is not null,
-        });
+        };
+        if (call.Request.StartsWith("note", StringComparison.Ordinal)) tills.History.Add(new Noted(item.Name));
+        else if (!keepsValue || !tills.History.All<Noted>().Any(noted => noted.Item == item.Name)) tills.History.Add(written);
         if (refusal is { } status) return Refusal(status, "not here");
         if (after is null) _items.Remove((call.IsOfOtherTenant, IdOf(item)));
         else _items[(call.IsOfOtherTenant, IdOf(item))] = after;
         return (before is null ? 201 : 200, Show(item).ToJsonString());
     }
 
+    // Where services choose ids, a client's request may have met another item than it meant. The judge does not know that one.
+    private void Report(Call call, Item? before, Item? after, int? refusal)
+    {
+        if (after is null || tills.History.RequestOf(after.Value)?.Item != after.Name) return;
+        tills.Rights.OnRequest(new(site, after.Name, Tills.SenderOf(call.User), "", Changes: refusal is null, IsOfSite: false)
+        {
+            Brings = [.. new[] { after.Value, after.Note }.Except([before?.Value, before?.Note]).OfType<string>()],
+            IsForbidden = refusal == 403 && before is not null,
+            Creates = before is null,
+        });
+    }
+
     private JsonNode Show(Item item) => JsonNode.Parse(tills.Plan.ChoosesIds
         ? $$"""
             {"id":{{item.Id}},"name":"{{item.Name}}","version":{{item.Version}},"created_at":"{{item.At:s}}Z",
-             "spec":{"value":"{{item.Value}}"} }
+             "spec":{ {{item.Spec}} } }
             """
         : $$"""
             {"metadata":{"name":"{{item.Name}}","uid":"{{item.Id}}","resourceVersion":"{{item.Version}}",
                "creationTimestamp":"{{item.At:s}}Z",
-               "managedFields":[{"manager":"kubectl","operation":"Update","fieldsV1":{"f:spec":{"f:value":{} } } }]},
-             "spec":{"value":"{{item.Value}}"} }
+               "managedFields":[{"manager":"kubectl","operation":"Update","fieldsV1":{"f:spec":{"f:value":{},"f:note":{} } } }]},
+             "spec":{ {{item.Spec}} } }
             """)!;
 }

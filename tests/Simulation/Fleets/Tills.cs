@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
+using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Worlds;
 
@@ -14,6 +15,9 @@ internal sealed class Tills : IServiceCredentials
     public const string FleetName = "prices";
     public const string Whoami = "/v1/me";
     public const string StandInPrefix = "for-";
+
+    /// <summary>The user who writes notes.</summary>
+    public const string Annotator = "ann";
 
     private const string Merge = """
         "operations": { "merge": { "method": "PATCH", "idempotent": true, "contentType": "application/merge-patch+json" } }
@@ -28,6 +32,12 @@ internal sealed class Tills : IServiceCredentials
         (_world, Plan) = (world, plan);
         _tills = world.Scenario.Sites.ToDictionary(site => site, site => new Till(world, this, site));
         Members = new(world, History);
+        var rights = new SiteRights((site, user, _) => RefusalOf(site, user.Name, null) is null, [], "", [])
+        {
+            AreOfFleet = true,
+            MakesUnasked = plan.ChoosesIds,
+        };
+        Rights = new(rights) { Allowances = world.Allowances };
         world.ServiceBackups.Add(site => _tills[site].Backup());
     }
 
@@ -36,6 +46,8 @@ internal sealed class Tills : IServiceCredentials
     public FleetHistory History { get; } = new();
 
     public FleetMembers Members { get; }
+
+    public RightsJudge Rights { get; }
 
     /// <summary>Whether people have given each user all rights, and made services take every value.</summary>
     public bool AcceptAll { get; set; }
@@ -57,6 +69,8 @@ internal sealed class Tills : IServiceCredentials
                 } } } } }
             """;
 
+    public static Sender SenderOf(string user) => new(user, "staff");
+
     /// <summary>The settings that the manual recommends: only admin sites write, and each user has a stand-in.</summary>
     public SitePolicy PolicyOf(string site) => new()
     {
@@ -76,6 +90,7 @@ internal sealed class Tills : IServiceCredentials
         if (_files.GetValueOrDefault(site, files) != files)
         {
             History.Add(new DiskLost(site));
+            Rights.OnForgotten(site);
 
             // Without an image or a backup, the site is removed, and joins under its name with another key.
             if (!_world.Scenario.Steps.Any(step => step is TakeImage or TakeBackup && ((Disaster)step).Site == site)) Members.Admit(site);

@@ -51,6 +51,32 @@ public sealed class RefusedUserTests
         Assert.Contains("a person finds PUT on safe1 failed", story, StringComparison.Ordinal);
     }
 
+    // The seed gives the user no role at Site2, as above. That site then loses its safe, or its whole machine.
+    [Theory]
+    [InlineData("&", false)]
+    [InlineData("&", true)]
+    [InlineData("&~", false)]
+    [InlineData("&~", true)]
+    public void No_repair_and_no_restore_brings_a_value_that_a_site_has_skipped(string symbol, bool isRestored)
+    {
+        var create = new AskOfSafe(1_000, 1, "safe1", "Site4", Vaults.Root, "POST", NamesSites: true);
+        var patch = create with { AtMs = 5_000, Number = 2, User = "ann", Method = "PATCH", NamesSites = false };
+        var scenario = Scenario.Of(760024, Telling.Calm with { Rights = true, Sites = 4 }) with
+        {
+            Guards = GuardsOf(["Site2", "Site3", "Site4"], symbol) with { HasSiteCredential = true },
+            RepairsDrift = true,
+        };
+        Step loss = isRestored
+            ? new LoseDisk(55_000, "Site2", DataLoss.Everything, WithService: true, 1_000)
+            : new LoseSafe(55_000, "Site2", "safe1");
+        Step[] steps =
+        [
+            new TakeBackup(500, "Site2"), create, patch, new SkipRefused(50_000, "Site2"), loss, new CheckSafes(70_000, "Site2"),
+            new CheckSafes(150_000, "Site3"),
+        ];
+        Assert.Matches("a person says operations/.*/skip .*: 200", Telling.Passes(scenario, steps));
+    }
+
     private static Guards GuardsOf(ImmutableArray<string> sites, string symbol) =>
         new(ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty.Add("safe1", sites), false, false, [], "", [])
         {

@@ -16,7 +16,7 @@ internal sealed partial class World
 {
     private const int ComebackMs = 20_000;
 
-    /// <summary>Whether the history is judged, so that only the judge of a comeback looks at what follows.</summary>
+    /// <summary>Whether the history is judged, so that only the judges of a comeback and of rights look at what follows.</summary>
     public bool IsJudged { get; private set; }
 
     private void ComeBack()
@@ -60,6 +60,7 @@ internal sealed partial class World
         string[] executed = [.. since.Where(one => one.Site == site.Name && !late.Remove(one.Operation)).Select(one => one.Operation)];
         if (isRejoining) OnFault(Fault.Join, site.Name);
         Encounters.OnJudged(Service);
+        _violations.AddRange(Vaults?.Judge.Judge() ?? []);
         foreach (var wrong in ComebackJudge.Judge(site.Name, ReplicasOf(site), executed, asked)) Violate(wrong.Promise, wrong.Detail);
     }
 

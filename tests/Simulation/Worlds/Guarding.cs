@@ -31,6 +31,12 @@ internal sealed record OwnSafe(string Site, string Safe) : Step(0);
 /// <summary>Somebody deletes a safe past the agent.</summary>
 internal sealed record LoseSafe(int AtMs, string Site, string Safe) : Step(AtMs);
 
+/// <summary>A site's administrator skips the changes of safes that have failed there.</summary>
+internal sealed record SkipRefused(int AtMs, string Site) : Step(AtMs);
+
+/// <summary>Somebody runs <c>cheops replicants check</c>, which finds a loss before the next sweep.</summary>
+internal sealed record CheckSafes(int AtMs, string Site) : Step(AtMs);
+
 /// <summary>A site allows a user everything from now on, so that what it has refused can be retried.</summary>
 internal sealed record Entitle(int AtMs, string Site, string User) : Step(AtMs);
 
@@ -103,11 +109,29 @@ internal static class Guarding
         // The other half of the worlds stay what they were, and with them the kept seeds.
         var guards = new Guards(safes.ToImmutable(), isAsserted, hasDryRuns, prefixing, readOnly, narrowing);
         if ((scenario.Seed & 3) is 0 or 3) guards = Vary(guards, steps, chance);
+        var repairs = (scenario.Seed & 7) == 3 && scenario.Steps.All(step => step is not (LoseData or Disaster));
+        if (repairs) AddLosses(guards = guards with { HasSiteCredential = !isAsserted }, steps, chance);
         return scenario with
         {
             Guards = guards,
+            RepairsDrift = repairs,
             Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)],
         };
+    }
+
+    // Sites repair their drift. Each safe is lost once its changes are refused or skipped, and a check finds that.
+    private static void AddLosses(Guards guards, List<Step> steps, Random chance)
+    {
+        var end = steps.Max(step => step.AtMs);
+        foreach (var (safe, sites) in guards.Safes)
+        {
+            var (site, at) = (One(chance, sites), end + chance.Next(45_000));
+            if (chance.Next(2) == 0) steps.Add(new SkipRefused(at, site));
+            steps.Add(new LoseSafe(at + 1_000, site, safe));
+            steps.Add(new CheckSafes(at + 2_000, site));
+        }
+
+        steps.Add(new CheckSafes(end + 125_000, guards.Safes.Values.First()[0]));
     }
 
     private static Guards Vary(Guards guards, List<Step> steps, Random chance)

@@ -58,8 +58,11 @@ internal sealed class Vaults
         Judge = new RightsJudge(new SiteRights(Allows, guards.Prefixing, guards.ReadOnly, guards.Narrowing)
         {
             IsShutOut = guards.IsShutOut,
+            RepairsDrift = world.Scenario.RepairsDrift,
+            MakesUnasked = world.Scenario.RepairsDrift,
         })
         { Allowances = world.Allowances };
+        world.ServiceBackups.Add(Backup);
     }
 
     private sealed record Safe(string Uid, string Value, bool IsOfSite, DateTimeOffset At)
@@ -153,6 +156,14 @@ internal sealed class Vaults
             case LoseSafe lose when _safes.Remove((lose.Site, lose.Safe)):
                 _world.Tell(lose.Site, lose.Safe, $"somebody deletes {lose.Safe} past the agent");
                 break;
+            case SkipRefused skip when _world.SiteNamed(skip.Site) is { Replication: { } replication } site:
+                var failed = replication.Groups.SelectMany(runner => runner.Read(state => state.Open.Select(one => one.View).ToList()))
+                    .Concat(OpenMergesAt(site)).Where(one => one.Key.Service == Service && one.StepAt(site.Name) == SiteStep.Failed);
+                foreach (var operation in failed.ToList()) Command(site.Name, $"operations/{operation.Id}/skip", ("site", site.Name));
+                break;
+            case CheckSafes check when _world.SiteNamed(check.Site).Replication is not null:
+                Command(check.Site, "replicants/check", ("service", Service));
+                break;
             case Entitle entitle:
                 _world.Tell(entitle.Site, null, $"its vault allows {entitle.User} everything from now on");
                 _entitled.Add((entitle.Site, Users[entitle.User].ActsAs is { Length: > 0 } other ? other : entitle.User));
@@ -178,7 +189,11 @@ internal sealed class Vaults
         _world.Tell(site, name, $"its vault answers {status} to {sender}, {deed}: {method} {target} {asked.Body}");
         var got = new SafeRequest(site, name, sender, deed, changes, before is { IsOfSite: true })
         {
-            Brings = changes && method != "DELETE" ? [.. AuthorsOf(after).Except(AuthorsOf(before))] : [],
+            Brings = method is "GET" or "DELETE"
+                ? []
+                : [.. AuthorsOf(status == 403 ? before?.With(sent) : after).Except(AuthorsOf(before))],
+            IsForbidden = status == 403,
+            Creates = before is null,
             OnlyDivides = method == "PATCH" && sent.AsObject().All(member => member.Key == Copies),
         };
         if (name.Length > 0) Judge.OnRequest(got);
@@ -196,6 +211,19 @@ internal sealed class Vaults
         var mayRead = Allows(site, sender, "GET");
         var listed = _safes.Where(one => one.Key.Site == site).Select(one => Show(one.Key.Name, one.Value, mayRead));
         return (status, after is null ? $$"""{"items":[{{string.Join(',', listed)}}]}""" : Show(name, after, mayRead));
+    }
+
+    private void Command(string site, string route, (string, string) parameter) =>
+        _world.Watch(route, Recovering.Commands.RunAsync(_world, site, null, route, parameter));
+
+    private Action Backup(string site)
+    {
+        var saved = _safes.Where(one => one.Key.Site == site).ToList();
+        return () =>
+        {
+            foreach (var key in _safes.Keys.Where(key => key.Site == site).ToList()) _safes.Remove(key);
+            foreach (var (key, safe) in saved) _safes[key] = safe;
+        };
     }
 
     // The deeds whose values a safe has.

@@ -476,7 +476,7 @@ internal sealed partial class World
             case AskOfSafe ask:
                 _vaultClients!.Begin(ask);
                 break;
-            case OwnSafe or LoseSafe or Entitle:
+            case OwnSafe or LoseSafe or Entitle or SkipRefused or CheckSafes:
                 Vaults!.Carry(step);
                 break;
             case AskOfHerd or ListHerds or OperateHerd:

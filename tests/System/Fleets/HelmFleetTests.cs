@@ -45,6 +45,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
             await FailAndRollBackAsync();
             await OpenALateShopAsync();
             await ChangeWithKubectlAsync();
+            await RefuseOneUserAsync();
             await TakeAndUninstallAsync();
         }
         catch (Xunit.Sdk.XunitException e)
@@ -147,13 +148,52 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         Assert.NotNull((await _at[Late].ReadAsync($"{Space}/serviceaccounts/blank"))!["imagePullSecrets"]);
         await KubectlAsync("delete", "serviceaccount", "blank");
         await CheopsAsync(Office, "fleets", "till", "--wait");
-
-        async Task KubectlAsync(params string[] words) =>
-            Require(await sites.RunAsync(Office, "admin", Scope, ["-n", "till", .. words]), 0);
     }
+
+    // The late shop gives the developer no role. The canary lets her patch, and not create.
+    private async Task RefuseOneUserAsync()
+    {
+        const string Path = "/apis/apps/v1/namespaces/till/deployments/shared";
+        foreach (var site in (int[])[Office, Canary])
+        {
+            await DirectAsync(site, "create", "role", "dev", "--verb", "get,patch", "--resource", "deployments");
+            await DirectAsync(site, "create", "rolebinding", "dev", "--role", "dev", "--user", "dev");
+        }
+
+        await KubectlAsync("create", "deployment", "shared", "--image", "web:1");
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+        await KubectlAsync("--as", "dev", "set", "image", "deployment/shared", "web=web:2");
+        await KubectlAsync("scale", "deployment", "shared", "--replicas", "3");
+        await Wait.UntilAsync("the administrator's count arrives", async () => await StateAsync(Late) is "3 web:1", more: sites.Mesh.Logs);
+        Assert.Equal("3 web:2", await StateAsync(Canary));
+
+        foreach (var site in (int[])[Canary, Late])
+        {
+            await DirectAsync(site, "delete", "deployment", "shared");
+            await sites.Mesh[site].CheopsAsync("replicants", "repair", "--site", $"Site{site}");
+        }
+
+        Assert.Equal(("3 web:2", null), (await StateAsync(Canary), await StateAsync(Late)));
+        Assert.Matches("no replica is made with what dev", (await sites.Mesh[Late].CheopsAsync("fleets", "till")).All);
+        await KubectlAsync("delete", "deployment", "shared");
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+
+        async Task<string?> StateAsync(int site) => (await _at[site].ReadAsync(Path))?["spec"] is { } spec
+            ? $"{spec["replicas"]} {spec["template"]!["spec"]!["containers"]![0]!["image"]}"
+            : null;
+
+        async Task DirectAsync(int site, params string[] words) =>
+            Require(await sites.RunAsync(site, "admin", "direct", ["-n", "till", .. words]), 0);
+    }
+
+    private async Task KubectlAsync(params string[] words) =>
+        Require(await sites.RunAsync(Office, "admin", Scope, ["-n", "till", .. words]), 0);
 
     private async Task TakeAndUninstallAsync()
     {
+        await Wait.UntilAsync(
+            "the spare has heard that the edition is stable",
+            async () => (await CheopsAsync(Spare, "fleets")).Contains("stable", StringComparison.Ordinal));
         await sites.Mesh[Office].KillAsync();
         await sites.Mesh[Spare].SeesAsync("Site1", "down");
         await TakeAgainstAPolicyAsync();

@@ -40,7 +40,7 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
     public async Task<StepResult> FindAsync(Head head, Holding begun, ReadOnlyMemory<byte> content) =>
         (await CompareAsync(head, begun, content)).State == StepState.Done ? Made : new(StepState.Missing);
 
-    public async Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
+    public async Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content, bool overwrites) =>
         await CompareAsync(head, held, content) is { State: not StepState.Failed } same ? same : await PutAsync(head, held, content);
 
     public async Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content)

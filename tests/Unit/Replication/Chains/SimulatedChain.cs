@@ -28,6 +28,9 @@ public abstract class SimulatedChain : IAsyncLifetime
 
     private protected SimulatedSites Sites { get; private set; } = null!;
 
+    /// <summary>An admin site beside the office, from the start; null for none.</summary>
+    protected string? SecondAdmin { get; set; }
+
     /// <summary>What the sites have logged of their fleets.</summary>
     protected List<string> Told { get; } = [];
 
@@ -42,16 +45,18 @@ public abstract class SimulatedChain : IAsyncLifetime
     }
 
     /// <summary>Starts the sites, with the resources of a profile or without one. A shop's ids begin at 101 or 201.</summary>
-    protected async Task StartAsync(string? resources = null)
+    /// <param name="resources">The profile's resources.</param>
+    /// <param name="service">The other members of its service, each with a comma.</param>
+    protected async Task StartAsync(string? resources = null, string service = "")
     {
-        var profile = resources is null
-            ? BuiltInProfiles.Find("rest")!
-            : ProfileReaderTests.Read($"{{'profile':'shop','services':{{'shop':{{'resources':{{{resources}}}}}}}}}".Replace('\'', '"'));
+        var profile = resources is null ? BuiltInProfiles.Find("rest")! : ProfileReaderTests.Read(
+            $"{{'profile':'shop','services':{{'shop':{{{service}'resources':{{{resources}}}}}}}}}".Replace('\'', '"'));
         Sites = new(profile, new MemoryBodyStore(), Names);
         foreach (var name in Names)
         {
             var shelf = _shelves[name] = new(Sites.Time, firstNumber: 100 * _shelves.Count);
-            Sites[name].Fleets = new InvitedSite(name, Names).Surroundings(Sites.Time) with { Tell = Told.Add };
+            var member = new InvitedSite(name, Names) { SecondAdmin = SecondAdmin };
+            Sites[name].Fleets = member.Surroundings(Sites.Time) with { Tell = Told.Add };
             Sites[name].Services["shop"] = async asked =>
             {
                 var words = asked.FirstLine.Split(' ');

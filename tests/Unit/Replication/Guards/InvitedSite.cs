@@ -10,6 +10,8 @@ namespace Cheops.Tests.Unit.Replication.Guards;
 /// <summary>The membership of a simulated site, so that it can have fleets. The first of the members is the admin.</summary>
 internal sealed class InvitedSite(string site, string[] members) : IFleetTrust
 {
+    public string? SecondAdmin { get; init; }
+
     public string Site => site;
 
     public string Key => KeyOf(site);
@@ -35,7 +37,7 @@ internal sealed class InvitedSite(string site, string[] members) : IFleetTrust
 
     public bool IsProven(string other) => true;
 
-    public bool IsAdmin(string other) => other == members[0];
+    public bool IsAdmin(string other) => other == members[0] || other == SecondAdmin;
 
     public bool MayWrite(string other, string service) => true;
 

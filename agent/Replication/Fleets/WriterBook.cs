@@ -1,0 +1,87 @@
+using Cheops.Agent.Calls.Bodies;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>Keeps the <see cref="Writers"/> of the draft's resources at the author.</summary>
+internal sealed class WriterBook(ReplicationContext context, BlobStore blobs)
+{
+    /// <exception cref="FleetException">The resource has too many users for the write's.</exception>
+    public static void RequireRoom(Author author, string address, DecodedOperation write)
+    {
+        if (ContentOf(author, author.Draft.Find(address)) is not { } content || Writers.CountIn(content) < Writers.UsersMax
+            || Writers.In(content)?.IndexOf(Actor.Of(write)) >= 0) return;
+        throw new FleetException(
+            422, $"{write.Replicant.DisplayPath()} has values of {Writers.UsersMax} users, and a fleet keeps no more apart. Nothing was "
+                + $"changed. Have one of them, such as {Actor.NamesOf([content.Actor])}, PUT the whole resource first");
+    }
+
+    /// <summary>The writers of a resource that a write has left.</summary>
+    /// <param name="author">The author.</param>
+    /// <param name="write">The write.</param>
+    /// <param name="content">The resource, with the write's user.</param>
+    /// <param name="known">Its entry before the write; null for a new resource.</param>
+    public async Task<Writers> AfterAsync(Author author, DecodedOperation write, FleetContent content, Entry? known)
+    {
+        // Nobody has written a container that was only brought along.
+        var kind = context.ResourceOf(content.Create)!;
+        var before = known is null || known.Is(EntryMarks.Brought) ? null : Attributed(author, kind, known);
+        if (ContentFields.Of(kind, content) is not { } now || before is { Fields: null })
+            return Attribution.OfFile(content.Actor, isWhole: write.Method != "PATCH", before?.Writers);
+
+        var form = new RequestForm(write.Profile, DocumentShape.Of(kind), write, await BodyOfAsync(write));
+        var named = new NamedFields(form, new(ResourceContent.Decode(content.Repair.Body.Span)!.Item, now.All));
+        var held = known is null ? null : author.Fleet.Holdings.At(known.Address)?.Entry;
+        return Attribution.After(
+            content.Actor, named, now, before, held is null || held.Content == known!.Content ? null : Attributed(author, kind, held));
+    }
+
+    /// <summary>What a client is told of the sites that cannot keep a resource's users apart; empty for nothing.</summary>
+    public string WarningOf(Author author, Writers writers)
+    {
+        if (writers.Users.Length == 1) return "";
+        var earlier = context.Mesh.Sites
+            .Where(static site => site is { IsSelf: false, EntryVersion: > 0 } && !site.Has(PeerFeature.Writers))
+            .Select(static site => site.Name).Where(site => author.Fleet.Matches(site)).Order(StringComparer.Ordinal).ToList();
+        if (earlier is not [var first, ..]) return "";
+        return $"the resource has values of {Actor.NamesOf(writers.Users.Take(3))}. With an earlier version of Cheops, {first} "
+            + $"{(earlier.Count > 1 ? $"and {Plural.Of(earlier.Count - 1, "more site")} " : "")}will write them all as this request's "
+            + "user, also those that were refused there. Upgrade Cheops at the fleet's sites";
+    }
+
+    private static FleetContent? ContentOf(Author author, Entry? entry) =>
+        entry is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(entry.Content));
+
+    private static AttributedContent? Attributed(Author author, ResourceProfile kind, Entry entry) =>
+        ContentOf(author, entry) is { } content && Writers.In(content) is { } writers
+            ? new(writers, ContentFields.Of(kind, content))
+            : null;
+
+    // A large body is gone after a start. The write then has only the fields that it has changed.
+    private async Task<ReadOnlyMemory<byte>> BodyOfAsync(DecodedOperation write)
+    {
+        if (write.BodyHash.IsEmpty) return write.Body;
+        try
+        {
+            using var lease = new BlobLease(blobs);
+            await using var stored = new ContentBody(await lease.OpenAsync(write.BodyHash, write.BodySize, context.Closing));
+            var body = await stored.ReadAllAsync(Edition.DocumentSizeMax);
+            await Support.DocumentShare.CoverAsync(body);
+            return body;
+        }
+        catch (IOException)
+        {
+            return default;
+        }
+    }
+}
