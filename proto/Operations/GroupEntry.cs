@@ -160,6 +160,12 @@ public sealed record ServiceResult(int Status, string LocalId, string Excerpt)
     /// </summary>
     public const int NoReplica = 410;
 
+    /// <summary>How the excerpt ends when a site has no replica because its service has refused the change that was to adopt one.</summary>
+    public const string NotAdopted = "so its equal resource was not adopted";
+
+    /// <inheritdoc cref="NotAdopted"/>
+    public bool IsRefusedTie => Status == NoReplica && Excerpt.EndsWith(NotAdopted, StringComparison.Ordinal);
+
     /// <summary>
     /// As <see cref="Identity"/>: a person has said what the replica is. What tells it from others is read when it is looked at first.
     /// </summary>

@@ -286,7 +286,7 @@ internal sealed class AttemptRunner(
         !retry.IsTagDemanded && (retry.IsTagDemanded = job.Operation.MayDemandTag(refusal.Status));
 
     private ExecutionOutcome StaysOwn(BufferedResponse refusal) =>
-        ExecutionOutcome.NoReplica($"{context.Site} has refused the change ({refusal.Status}), so its equal resource was not adopted");
+        ExecutionOutcome.NoReplica($"{context.Site} has refused the change ({refusal.Status}), {ServiceResult.NotAdopted}");
 
     private ExecutionOutcome FailAsHidden(ExecutionJob job, BufferedResponse refusal)
     {

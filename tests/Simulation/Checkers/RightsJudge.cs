@@ -127,8 +127,9 @@ public sealed class RightsJudge(SiteRights rights)
     /// <summary>A client has its response, or has lost its connection.</summary>
     public void OnAnswered(SafeDeed deed) => _answered[deed.Id] = _deeds.Count;
 
-    /// <summary>A site's agent has lost its data, and with them what its service has refused.</summary>
-    public void OnForgotten(string site) => _forbidden.RemoveAll(one => one.Site == site);
+    /// <summary>A site's agent has forgotten what its service has refused: of one safe, or with null of all.</summary>
+    public void OnForgotten(string site, string? safe = null) =>
+        _forbidden.RemoveAll(one => one.Site == site && (safe is null || one.Safe == safe));
 
     /// <summary>A service gets a request.</summary>
     public void OnRequest(SafeRequest got)

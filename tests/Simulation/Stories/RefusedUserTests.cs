@@ -77,6 +77,25 @@ public sealed class RefusedUserTests
         Assert.Matches("a person says operations/.*/skip .*: 200", Telling.Passes(scenario, steps));
     }
 
+    // From --changes 0 --rights 1: 1019. The site keeps its equal safe as its own, and then loses that.
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public void No_repair_brings_the_value_of_a_change_that_was_refused_as_a_tie(string symbol)
+    {
+        var scenario = Scenario.Of(1019, Telling.Calm with { Rights = true }) with
+        {
+            Guards = GuardsOf(["Site2", "Site1"], symbol) with { IsAsserted = true },
+            RepairsDrift = true,
+        };
+        Step[] steps =
+        [
+            new OwnSafe("Site1", "safe1"), new OwnSafe("Site2", "safe1"), new AskOfSafe(1_000, 1, "safe1", "Site1", "ann", "PUT", true),
+            new LoseSafe(10_000, "Site2", "safe1"), new CheckSafes(11_000, "Site2"), new CheckSafes(90_000, "Site1"),
+        ];
+        Assert.Contains("Site2    its vault answers 403 to ann", Telling.Passes(scenario, steps), StringComparison.Ordinal);
+    }
+
     private static Guards GuardsOf(ImmutableArray<string> sites, string symbol) =>
         new(ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty.Add("safe1", sites), false, false, [], "", [])
         {

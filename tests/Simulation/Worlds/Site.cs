@@ -140,6 +140,7 @@ internal sealed partial class Site
     /// <summary>The same, with a disk that has lost what others were told of.</summary>
     public void Crash(DataLoss? loss)
     {
+        _world.Vaults?.OnCrash(Name);
         if (_agent is null) return;
         _world.Tell(Name, null, $"the agent ends without a word{(loss is null ? "" : $"; lost: {loss}")}");
         _world.Reachability.OnSite(Name, false, _world.Now);

@@ -48,6 +48,7 @@ internal sealed class Vaults
     private readonly Guards _guards;
     private readonly Dictionary<(string Site, string Name), Safe> _safes = [];
     private readonly HashSet<(string Site, string User)> _entitled = [];
+    private readonly Dictionary<(string Site, string Safe, Sender Sender, string Deed), long> _refusedSince = [];
     private int _uids;
     private int _copies;
     private int _followed;
@@ -144,6 +145,17 @@ internal sealed class Vaults
         return policy with { ServiceRules = policy.ServiceRules.Add(Service, rules) };
     }
 
+    /// <summary>An agent ends. It has not stored the refusals that it was still retrying.</summary>
+    public void OnCrash(string site)
+    {
+        var since = _world.NowMs - Proto.Bounds.FollowRefusedMs - Proto.Bounds.FollowPauseMaxMs;
+        foreach (var (refused, _) in _refusedSince.Where(one => one.Key.Site == site && one.Value > since).ToList())
+        {
+            _refusedSince.Remove(refused);
+            Judge.OnForgotten(site, refused.Safe);
+        }
+    }
+
     /// <summary>Carries out what the people of a site do past its agent.</summary>
     public void Carry(Step step)
     {
@@ -197,6 +209,7 @@ internal sealed class Vaults
             OnlyDivides = method == "PATCH" && sent.AsObject().All(member => member.Key == Copies),
         };
         if (name.Length > 0) Judge.OnRequest(got);
+        if (status == 403) _refusedSince.TryAdd((site, name, sender, deed), _world.NowMs);
         if (status == 403 || (changes && before is { IsOfSite: true }))
             _world.OnFault(Fault.Tenants, site, record => record.Key.Service == Service && record.Key.MetaId == name);
         if (changes)

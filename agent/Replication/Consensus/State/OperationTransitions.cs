@@ -166,7 +166,7 @@ internal sealed class OperationTransitions(
         if (step == SiteStep.Skipped) NoteMissingReplica(operation, applied.Site, applied.Answer, effects);
 
         // A retry that finds no replica does not undo the refusal before it.
-        if (step == SiteStep.Skipped && (applied.Answer.Status == 0 || operation.IsRetriedAt(applied.Site)))
+        if (step == SiteStep.Skipped && (applied.Answer is { Status: 0 } or { IsRefusedTie: true } || operation.IsRetriedAt(applied.Site)))
             NoteSkipped(operation, applied.Site, isSuperseded: false, effects);
         SetStep(operation, applied.Site, step, applied.Answer, effects);
     }

@@ -19,8 +19,8 @@ internal static class SkippedValues
         if (skipped.Count == 0) return false;
 
         var merged = new MergedDocument(record);
-        return skipped.Exists(change => change.Kind is ChangeKind.Values or ChangeKind.Reassertion
-            && change.Values.Any(value => merged.Shows(change, value) || IsReasserted(value)));
+        return skipped.Exists(change => change.Kind == ChangeKind.Action
+            || change.Values.Any(value => merged.Shows(change, value) || IsReasserted(value)));
 
         bool IsReasserted(Field value) =>
             merged.At(value.Path) is { Change.Kind: ChangeKind.Reassertion } shown && shown.Field.Content == value.Content;
@@ -28,9 +28,17 @@ internal static class SkippedValues
 
     /// <summary>How a site notes that it has passed a change. A retry that finds no replica does not undo the refusal before it.</summary>
     public static UnappliedChange Noted(UnappliedChange now, bool wasRefused) =>
-        wasRefused && now is { Kind: UnappliedState.Skipped, Result.Status: ServiceResult.NoReplica }
+        (wasRefused || now.Result.IsRefusedTie) && now is { Kind: UnappliedState.Skipped, Result.Status: ServiceResult.NoReplica }
             ? now with { Result = now.Result with { Status = 0 } }
             : now;
+
+    /// <summary>Notes that a site has no replica. The values of a change that was to adopt one are in the create.</summary>
+    public static void NoteNoReplica(RecordEdit edit, ServiceResult result)
+    {
+        edit.Replica = null;
+        if (result.IsRefusedTie && edit.Record.Base is { } create)
+            edit.Pass(create, Noted(new(create.Dot, UnappliedState.Skipped, result), wasRefused: true));
+    }
 
     /// <summary>A site's progress after a person's repair of all fields.</summary>
     public static SiteProgress AfterRepair(SiteProgress progress, Change repair) => progress with

@@ -152,7 +152,7 @@ internal sealed class ChangeAttempt
             ifDone?.Invoke(edit);
         }),
         OutcomeKind.Absent => Pass(
-            outcome.Result.Status == ServiceResult.NoReplica ? static edit => edit.Replica = null : null,
+            outcome.Result.Status == ServiceResult.NoReplica ? edit => SkippedValues.NoteNoReplica(edit, outcome.Result) : null,
             UnappliedState.Skipped,
             outcome.Result),
         OutcomeKind.InDoubt => Pass(null, UnappliedState.InDoubt, outcome.Result),
