@@ -260,7 +260,8 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await Wait.UntilAsync("the policy holds", async () => (await ProbeAsync()).ExitCode != 0);
         var taken = await sites.Mesh[Spare].CheopsAsync("fleets", "take", "till");
         Assert.True(
-            Require(taken, 1).Contains("configmaps/menu: its field managers cannot be recorded", StringComparison.Ordinal), taken.All);
+            Require(taken, 1).Contains("configmaps/menu: as admin, its field managers cannot be recorded", StringComparison.Ordinal),
+            taken.All);
         Assert.Contains("frozen", await CheopsAsync(Spare, "fleets", "till", "--site", $"Site{Spare}"), StringComparison.Ordinal);
 
         Require(await DirectAsync("delete", "validatingadmissionpolicybinding", "frozen"), 0);
