@@ -84,11 +84,11 @@ internal static class MembershipCommands
     public static readonly Command Reopen = new()
     {
         Name = "invites reopen",
-        Summary = "reopen an invitation that a restore or a theft has closed",
+        Summary = "reopen an invitation that a restore has closed",
         Details = """
             A backup does not know which of its invitations were withdrawn later, so a restore closes them all.
-            The removal of a stolen site closes those that its disk has. Reopen an invitation only if nobody
-            else can have its line. Otherwise withdraw it, and issue a new one.
+            Reopen an invitation only if nobody else can have its line. Otherwise issue a new one. An invitation
+            that a stolen site has stays closed.
             """,
         Positionals = [new("SITE", "the site that was invited, or the pattern of an invitation for many")],
         Options = [Id, CommonOptions.Api, CommonOptions.EnvFile],

@@ -270,7 +270,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
     /// <summary>Reopens a closed invitation.</summary>
     /// <param name="name">Its site or pattern.</param>
     /// <param name="id">The beginning of its id, where several have that name; else empty.</param>
-    /// <exception cref="JoinException">There is not exactly one.</exception>
+    /// <exception cref="JoinException">There is not exactly one, or a thief has it.</exception>
     public Invitation Reopen(string name, string id)
     {
         var closed = (kept.State?.Invitations ?? [])
@@ -295,14 +295,10 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         return reopened;
     }
 
-    // The sites that have joined after a backup count too.
-    private static Invitation Reopened(MemberState state, Invitation closed)
-    {
-        var joined = state.Heard.Deeds.Where(one =>
-            one.Kind == DeedKind.Invited && one.Details.Contains(closed.Id) && one.IsSignedBy(state.Own));
-        var users = closed.Users.Union(joined.Select(static one => Invitation.MarkOf(one.Key))).Take(closed.Count);
-        return closed with { IsClosed = false, Users = [.. users] };
-    }
+    private static Invitation Reopened(MemberState state, Invitation closed) => state.IsKnownToThief(closed)
+        ? throw new JoinException(
+            $"a stolen site has the invitation for {closed.Site}. Issue a new one with 'cheops invite'", isFinal: true)
+        : closed with { IsClosed = false, Users = [.. state.UsersOf(closed).Take(closed.Count)] };
 
     /// <summary>That a site has joined with an invitation for many which may still be good, for a person; null otherwise.</summary>
     public string? WarningAbout(string site)

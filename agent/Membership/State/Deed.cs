@@ -82,6 +82,9 @@ internal sealed class Deed
         }
     }
 
+    /// <summary>Names the invitation for many sites with which a key has joined; null for any other deed.</summary>
+    public string? SharedInvitation => Kind == DeedKind.Invited && Details is [var id, _] ? Signer + id : null;
+
     /// <summary>Names its content. Anybody can turn an ECDSA signature into another valid one, so the signature is left out.</summary>
     public string Id => IdOf(Content);
 

@@ -19,6 +19,10 @@ internal static class Disagreements
             return $"not linked here: only {state.Heard.Of(deed.Signer)!.Site} has invited it, which is stolen or suspended. "
                 + "If it is a site of yours, invite it at an admin site";
 
+        if (deed?.SharedInvitation is { } id
+            && state.Heard.Deeds.Any(one => state.Distrust.IsStolen(one.Key) && one.SharedInvitation == id))
+            return "not linked here: it has joined with a stolen site's invitation. If it is a site of yours, invite it by name";
+
         var why = deed is null ? "its invitation is unsigned, as those of version 0.1.0 are"
             : state.Catalog.Of(deed.Signer) is { } inviter ? $"it was invited by {inviter.Site}, whose invitations are not accepted"
             : $"it was invited by a non-member that calls itself {state.Heard.Of(deed.Signer)!.Site}";
@@ -40,7 +44,7 @@ internal static class Disagreements
         if (!state.Distrust.IsSuspended(member.Key)) return null;
         var stolen = state.Catalog.Removed.Where(one => state.Distrust.IsStolen(one.Key))
             .MaxBy(one => one.Site == TheftReview.InviterOf(member) ? long.MaxValue : one.At)?.Site ?? "SITE";
-        return $"{member.Site} is suspended, since only a stolen site has vouched for it. At an admin site, keep it with "
+        return $"{member.Site} is suspended, since only a stolen site or its invitation vouches for it. At an admin site, keep it with "
             + $"'cheops sites remove {stolen} --stolen --keep {member.Site}', or end it with 'cheops sites remove {member.Site}'";
     }
 

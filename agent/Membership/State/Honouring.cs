@@ -28,6 +28,8 @@ internal sealed class Honouring
     private readonly List<Deed> _removals;
     private readonly List<Deed> _farewells;
     private readonly Dictionary<Deed, HashSet<string>> _staying = [];
+    private HashSet<string?>? _leaked;
+    private HashSet<string>? _listed;
     private Distrust _distrust;
     private Catalog _heard;
     private Catalog _members;
@@ -141,8 +143,32 @@ internal sealed class Honouring
         return staying.Contains(Invitation.MarkOf(key));
     }
 
-    private Theft PathsOf(Deed theft) => new(Theft.WithFormerKeys(_renewals, [theft.Key], EntryOf), Deeds.Where(one =>
-        one.Kind == DeedKind.Invited && EntryOf(one.Signer) is { } signer && IsAdmin(signer.Site) && one.IsSignedBy(signer)));
+    private Theft PathsOf(Deed theft)
+    {
+        var renewals = Theft.WithFormerKeys(_renewals, [theft.Key], EntryOf);
+        var leaked = LeakedBy(new Theft(renewals, []).KinOf([theft.Key]).Contains);
+        return new(renewals, Deeds.Where(one => one.Kind == DeedKind.Invited && !leaked.Contains(one.SharedInvitation) && IsByAdmin(one)));
+    }
+
+    private bool IsByAdmin(Deed deed) => EntryOf(deed.Signer) is { } signer && IsAdmin(signer.Site) && deed.IsSignedBy(signer);
+
+    // The invitations for many that stolen disks have.
+    private HashSet<string?> LeakedBy(Func<string, bool> isStolenMark) =>
+    [
+        .. Deeds.Where(one => one.Kind == DeedKind.Invited && isStolenMark(Invitation.MarkOf(one.Key)))
+            .Where(one => one.IsSignedBy(EntryOf(one.Signer))).Select(static one => one.SharedInvitation).OfType<string>(),
+    ];
+
+    // An inviter that was down has gone on admitting boxes with such an invitation. Only those count that a theft lists.
+    private bool IsLeaked(Deed invitation) => !_distrust.IsEmpty && invitation.SharedInvitation is { } id
+        && (_leaked ??= LeakedBy(_distrust.Stolen.Contains)).Contains(id)
+        && !(_listed ??= Listed()).Contains(Invitation.MarkOf(invitation.Key));
+
+    private HashSet<string> Listed() =>
+    [
+        .. Deeds.Where(one => one.Kind == DeedKind.Stolen && _distrust.IsStolen(one.Key) && !_distrust.Has(one.Signer) && IsByAdmin(one))
+            .SelectMany(static one => one.Details),
+    ];
 
     private HashSet<string> KinOf(IEnumerable<string> keys) => new Theft(_renewals, []).KinOf(keys);
 
@@ -158,6 +184,7 @@ internal sealed class Honouring
         var stolen = paths.KinOf([theft.Key]);
         var reached = paths.ReachedFrom(stolen, []).Where(mark => !stolen.Contains(mark) && !Stays(theft, mark));
         _distrust = _distrust.With(stolen, reached.Concat(KinOf(others.Select(static one => one.Key))));
+        (_leaked, _listed) = (null, null);
 
         // A suspended machine would go on contesting a name, or keep the stolen name in the groups.
         foreach (var one in others.Where(one => SiteNames.AreSame(one.Site, theft.Site) || _members.Called(one.Site).Except(others).Any()))
@@ -168,7 +195,7 @@ internal sealed class Honouring
     {
         if (_distrust.Suspended.IsEmpty) return false;
         var invited = Deeds.Where(one => one.Kind == DeedKind.Invited && _distrust.IsSuspended(one.Key) && !_distrust.Has(one.Signer)
-            && _members.Of(TargetOf(one))?.Site == one.Site && _members.Of(LatestOf(one.Signer)) is not null && AdminOf(one) is not null);
+            && _members.Of(TargetOf(one))?.Site == one.Site && _members.Of(LatestOf(one.Signer)) is not null && Vouches(one));
         var lifted = KinOf(invited.Select(static one => one.Key));
         if (lifted.Count > 0) _distrust = _distrust with { Suspended = _distrust.Suspended.Except(lifted) };
         return lifted.Count > 0;
@@ -254,13 +281,15 @@ internal sealed class Honouring
         {
             if (deed.Kind != DeedKind.Invited && (deed.Kind != DeedKind.Admitted || deed.Signer != _before.Own.Key)) continue;
             if (_members.Knows(deed.Key) || EntryOf(deed.Key) is not { } entry || entry.Site != deed.Site) continue;
-            if (AdminOf(deed) is null) continue;
+            if (!Vouches(deed)) continue;
             var isGone = _heard.RemovalOf(entry.Key) is { } mark && mark.By != mark.Site;
             if (IsNew(entry.Key) || IsFresh(deed) || (!isGone && !_members.Called(entry.Site).Any())) invited.Add(entry.Key);
         }
 
         return Admit(one => invited.Contains(one.Key) && one == EntryOf(one.Key));
     }
+
+    private bool Vouches(Deed invitation) => AdminOf(invitation) is not null && !IsLeaked(invitation);
 
     private bool Admit(Func<SiteEntry, bool> isTaken)
     {

@@ -123,6 +123,17 @@ internal sealed record MemberState
     public bool IsRemovedByThief(string key) => !Distrust.IsEmpty && Heard.Deeds.Any(one =>
         one.Kind == DeedKind.Removed && one.Key == key && Distrust.Has(one.Signer) && one.IsSignedBy(Heard.Of(one.Signer)));
 
+    /// <summary>The marks of the keys that have joined with an invitation for many. A backup's list lacks the later ones.</summary>
+    public IEnumerable<string> UsersOf(Invitation invitation) => invitation.Users.Union(Heard.Deeds
+        .Where(one => one.SharedInvitation == Own.Key + invitation.Id && one.IsSignedBy(Own))
+        .Select(static one => Invitation.MarkOf(one.Key)));
+
+    /// <summary>Whether a stolen disk has an invitation: its site has asked for it, has joined with it, or was to come again.</summary>
+    public bool IsKnownToThief(Invitation invitation) => UsersOf(invitation).Any(Distrust.Stolen.Contains)
+        || (invitation.IsForKnown && Distrust.Has(invitation.UsedBy))
+        || (Heard.Called(invitation.AskedBy).Any(one => Distrust.Has(one.Key))
+            && Catalog.Called(invitation.AskedBy).All(one => Distrust.Has(one.Key)));
+
     /// <summary>With some of this site's invitations closed.</summary>
     public MemberState Closing(Func<Invitation, bool> isMeant) =>
         Invitations.Any(one => one is { IsClosed: false, EndedAt: 0 } && isMeant(one))
@@ -215,22 +226,13 @@ internal sealed record MemberState
     // What was given by keys that are removed is forgotten.
     private MemberState Tidied(MemberState judged)
     {
-        if (judged.Distrust.Stolen.Count > Distrust.Stolen.Count) judged = judged.Closing(judged.IsKnownToThief(Distrust));
+        if (judged.Distrust.Stolen.Count > Distrust.Stolen.Count) judged = judged.Closing(judged.IsKnownToThief);
         var merged = judged.Catalog;
         return ReferenceEquals(merged, Catalog) ? judged : judged with
         {
             Certificates = Certificates.RemoveRange(Certificates.Keys.Where(key => merged.Of(key) is null)),
             Invitations = [.. judged.Invitations.Select(one => one.EndedAt == 0 ? EndedBy(merged, one) : one)],
         };
-    }
-
-    // A stolen disk has the lines that its site has asked for, and the one with which it has joined or was to come again.
-    private Func<Invitation, bool> IsKnownToThief(Distrust before)
-    {
-        var marks = Distrust.Stolen.Except(before.Stolen).Union(Distrust.Suspended.Except(before.Suspended));
-        var names = Heard.Members.Where(one => marks.Contains(Invitation.MarkOf(one.Key))).Select(static one => one.Site).ToHashSet();
-        return one => names.Contains(one.AskedBy) || one.Users.Any(marks.Contains)
-            || (one.IsForKnown && marks.Contains(Invitation.MarkOf(one.UsedBy)));
     }
 
     // Who has come by another site's invitation needs no other one, and nobody else is to use it. Who is known already may be invited

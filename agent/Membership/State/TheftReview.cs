@@ -109,7 +109,7 @@ internal sealed class TheftReview
 
     private bool Counts(Deed deed, SitePolicy policy) => deed.Kind == DeedKind.Invited && _state.Heard.Of(deed.Signer) is { } signer
         && (signer.Site == _state.Own.Site || signer.Site == Site || policy.Honours(signer.Site, isProven: true))
-        && deed.IsSignedBy(signer);
+        && deed.IsSignedBy(signer) && (deed.SharedInvitation is null || !_state.Distrust.IsSuspended(deed.Key));
 
     private HashSet<string> FindDoubted()
     {

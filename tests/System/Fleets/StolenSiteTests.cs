@@ -104,6 +104,7 @@ public sealed class StolenSiteTests : Chain
         var thief = NewSite("shop-3", line);
         await thief.StartAsync();
         await UntilAsync("the line is refused", () => thief.Log.Contains("closed after a restore or a theft", StringComparison.Ordinal));
+        (await Office.CheopsAsync("invites", "reopen", "shop-*")).Failed(2, "a stolen site has the invitation");
 
         await Wait.UntilAsync(
             "shop-2 has heard of the theft",

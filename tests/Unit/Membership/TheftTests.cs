@@ -177,6 +177,35 @@ public sealed class TheftTests
             new TheftReview(issuer, SitePolicy.Open, [Spare.Own.Key]).Unvouched.Select(static site => site.Site).Order();
     }
 
+    [Theory]
+    [MemberData(nameof(Policies))]
+    public void A_box_that_has_joined_with_the_stolen_image_after_the_theft_is_linked_nowhere(bool isNarrow)
+    {
+        var (policy, stolen, early) = (PolicyOf(isNarrow), Machine("Stolen"), Machine("Early"));
+        var (before, after) = (All(History, ByImage(stolen), ByImage(early)), ByImage(Late));
+        var theft = Shuts(Spare.Learn(before), stolen);
+        foreach (var messages in (Catalog[][])[[before, after, theft], [before, theft, after], [ByImage(stolen), theft, after, before]])
+        {
+            var state = messages.Aggregate(AtShop, (now, message) => now.Learn(message, policy));
+            Assert.Equal("Box Deep Early Good Office Spare", Linked(state));
+        }
+
+        var office = Office.Learn(before).Learn(after).Learn(theft);
+        Assert.Equal("Late", Doubted(office, stolen));
+        var shop = AtShop.Learn(All(before, theft), policy).Learn(All(after, Shuts(office, stolen, "Late")), policy);
+        Assert.Equal("Box Deep Early Good Late Office Spare", Linked(shop));
+
+        // The invitation is that of a backup, which has not counted the stolen site.
+        Assert.True(office.IsKnownToThief(new() { Id = "image", Site = "*", Until = long.MaxValue, Count = 9 }));
+
+        static Catalog ByImage(MemberState box)
+        {
+            using var authority = SiteAuthority.Open(First);
+            return box.Entry().With(
+                [Deed.Make(DeedKind.Invited, box.Own.Key, box.Own.Site, 1, ["image", "9"], authority.Key, authority.Sign)]);
+        }
+    }
+
     [Fact]
     public void A_theft_may_follow_a_plain_removal()
     {

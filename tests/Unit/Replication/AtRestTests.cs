@@ -94,7 +94,8 @@ public sealed class AtRestTests : IDisposable
     {
         _shop.Status = "BROKEN";
         var failed = await _bench.CarryOutAsync(Create());
-        Assert.Equal((OutcomeKind.Refused, "1003", "BROKEN: no room"), (failed.Kind, failed.Result.LocalId, failed.Result.Excerpt));
+        Assert.Equal(
+            (OutcomeKind.Refused, "1003", $"BROKEN: {Quotes.Of("no room")}"), (failed.Kind, failed.Result.LocalId, failed.Result.Excerpt));
 
         // The group knows what was made, so that a deletion reaches it.
         var create = Create();

@@ -58,8 +58,9 @@ internal sealed class Journal
         var reader = new EntryReader(payload);
         var (group, index, id) = (new GroupId(reader.Id().Value), reader.Number(), reader.Id());
         var note = new Note(group, index, position, reader.Small(), reader.Text(Bounds.LocalIdSizeMax));
-        if (!reader.IsWhole) note = note with { Locked = reader.Bytes(2 * Bounds.LocalIdSizeMax) };
-        return reader.IsWhole ? (id, note) : null;
+        if (reader.IsWhole) return (id, note);
+        note = note with { Locked = reader.Bytes(2 * Bounds.LocalIdSizeMax) };
+        return reader.IsWhole && !note.Locked.IsEmpty ? (id, note) : null;
     }
 
     private Journal(IOperationLog log, LogRetention retention, Keyring keyring, ConcurrentDictionary<OperationId, Note> notes) =>

@@ -140,7 +140,7 @@ public sealed class SealingTests : IAsyncLifetime
         await SweepsAsync();
         await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
         await SweepsAsync();
-        Assert.StartsWith("{}", OpenAt("Site2")[0].ResultAt("Site2")!.Excerpt, StringComparison.Ordinal);
+        Assert.StartsWith(Proto.Quotes.Of("{}"), OpenAt("Site2")[0].ResultAt("Site2")!.Excerpt, StringComparison.Ordinal);
 
         _atSite2.Clear();
         _shops["Site2"].RefusesDeletions = false;
