@@ -193,7 +193,9 @@ internal sealed class FleetSite
         _distrustSince = null;
         foreach (var fleet in All.Where(static one => one.IsStolen))
         {
-            _parts.Warn($"no admin has taken the stolen fleet {fleet.Name}, so its resources here are this site's own now");
+            var trouble = $"no admin has taken the fleet {fleet.Name} from the stolen {fleet.Head.Author}";
+            if (_parts.Trust.IsAdmin(_parts.Site)) _parts.RaiseIncident($"{trouble}. Run 'cheops fleets take {fleet.Name}'");
+            else _parts.Warn($"{trouble}, so its resources here are this site's own now");
             fleet.IsTakeOverdue = true;
             fleet.Review();
         }

@@ -30,6 +30,7 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
     /// <param name="taken">The fleets that this site takes.</param>
     public IEnumerable<string> Steps(string[] taken)
     {
+        foreach (var step in plan is null ? [] : StepsOfMembers(plan.Review)) yield return step;
         yield return $"Rotate every secret that {stolen} knew: those in its resources, keys that sites share, its stand-ins' credentials, "
             + "and the tokens of users whose requests were sent to it. "
             + (survey.Gaps.Length > 0 ? "First close the gaps: those sites may pass new secrets on" : "Then review the audit logs");
@@ -51,8 +52,6 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
             foreach (var fleet in report.Fleets.Except(taken))
                 yield return $"{site} has a fleet {fleet} from {stolen}, and follows it no further. Review or delete its resources there";
         }
-
-        foreach (var step in plan is null ? [] : StepsOfMembers(plan.Review)) yield return step;
     }
 
     private IEnumerable<string> StepsOfMembers(TheftReview review)

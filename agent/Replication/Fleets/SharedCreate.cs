@@ -1,6 +1,5 @@
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Replication.Instance.Sending;
-using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
 

@@ -1,4 +1,3 @@
-using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Interception;
@@ -9,7 +8,6 @@ using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 

@@ -1,5 +1,4 @@
 using System.Text.Json.Nodes;
-using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Merging;
 using Cheops.Tests.Simulation.Worlds;
 

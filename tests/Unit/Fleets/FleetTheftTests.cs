@@ -124,6 +124,16 @@ public sealed class FleetTheftTests
     });
 
     [Fact]
+    public void An_admin_whose_command_was_interrupted_before_the_take_raises_an_incident() => Run(1, async () =>
+    {
+        await _spare.Commands.TakeAsync(FleetWorld.FleetName);
+        await _world.RunAsync(10);
+        foreach (var site in _world.Sites.Values.Where(site => site != _spare)) Hears(site);
+        await _world.RunAsync(60);
+        Assert.Single(_world.Broken, static line => line.EndsWith("Run 'cheops fleets take till'", StringComparison.Ordinal));
+    });
+
+    [Fact]
     public void A_kept_site_stays_in_its_fleet_while_the_new_signature_is_under_way() => Run(1, async () =>
     {
         Label(_spare, _shops[0], Labels.Parse("kind=shop,wave=1")!);

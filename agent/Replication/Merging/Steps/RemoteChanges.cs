@@ -212,8 +212,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         {
             edit.Mark(attempt.IsInStep ? Deviation.None : Deviation.Reordered);
             edit.NoteTouched(overwritten);
-            if (request.IsRepair() && request.RepairsAt(_site) && !request.IsAutomatic() && request.RepairedFields() is null)
-                edit.Progress = SkippedValues.AfterRepair(edit.Progress, change);
+            if (IsWholeRepairByPerson(request)) edit.Progress = SkippedValues.AfterRepair(edit.Progress, change);
         });
 
         bool Note(string reason, int status, Deviation deviation) => attempt.Skip(status, reason, edit =>
@@ -224,6 +223,9 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             edit.Mark(Deviation.Reordered | (attempt.IsConcurrent ? deviation : Deviation.Yields));
         });
     }
+
+    private bool IsWholeRepairByPerson(Operation request) =>
+        request.IsRepair() && request.RepairsAt(_site) && !request.IsAutomatic() && request.RepairedFields() is null;
 
     // An action may change fields here that its origin did not have yet, as a reset does. It has run, so no error may repeat it.
     private async Task<List<string>> FindOverwrittenAsync(ChangeAttempt attempt)
