@@ -56,6 +56,12 @@ public sealed class Keyring : IFileKeys
         }
     }
 
+    /// <summary>Has the next sweep replace the secret, even if no name has used it.</summary>
+    public void GiveUpSecret()
+    {
+        lock (_gate) _isSecretUsed = true;
+    }
+
     /// <summary>Stores it once more, for a file whose own key has changed.</summary>
     /// <exception cref="IOException">It cannot be stored.</exception>
     public void StoreAgain()

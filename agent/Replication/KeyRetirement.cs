@@ -8,14 +8,17 @@ namespace Cheops.Agent.Replication;
 
 /// <summary>Ends the former keys after a renewal of the sealing key. It takes one step after each <see cref="KeySweep"/>.</summary>
 /// <remarks>
-/// Their signatures count until the changes are finished that this site had begun. They open until the stored data are encrypted anew,
-/// each site has been up for a whole period, and the changes are finished that were unfinished then. Until a site is up, it may hold
-/// changes for the former keys. What it has seen is in memory alone, so a start only delays the end.
+/// They open, and their signatures count, until the stored data are encrypted anew, each site has been up for a whole period, and the
+/// changes are finished that were unfinished then. Until a site is up, it may hold changes for the former keys, or wait for one that this
+/// site has only passed on. What it has seen is in memory alone, so a start only delays the end.
 /// </remarks>
 internal sealed class KeyRetirement(
     ReplicationContext context, CredentialSeal seal, SiteSigner signer, IReplicationProtocol[] protocols, RenewalParts parts,
     TimeSpan period)
 {
+    /// <summary>The <see cref="Obstacle"/> before the first step.</summary>
+    public const string UnderWay = "that is under way";
+
     /// <summary>Sites that a message names.</summary>
     private const int NamesMax = 10;
 
@@ -25,7 +28,7 @@ internal sealed class KeyRetirement(
     public bool IsNew => seal.Keys is { Former.IsEmpty: false } keys && _progress?.Keys != keys.Current;
 
     /// <summary>Why stored data may still open with a former key; null when none do.</summary>
-    public string? Obstacle => IsNew ? "that is under way" : _progress?.Obstacle;
+    public string? Obstacle => IsNew ? UnderWay : _progress?.Obstacle;
 
     /// <summary>The sites of earlier releases that have yet to execute changes of this site. They know no former key.</summary>
     public string[] EarlierSitesBehind() =>
@@ -38,7 +41,8 @@ internal sealed class KeyRetirement(
     ];
 
     /// <param name="unfinished">The changes that the sweep has found; null when it could not tell.</param>
-    public async Task StepAsync(HashSet<OperationId>? unfinished)
+    /// <param name="whyNotSwept">Why the keyring has no new secret since the renewal; null when it has.</param>
+    public async Task StepAsync(HashSet<OperationId>? unfinished, string? whyNotSwept)
     {
         if (seal.Keys is not { Former.IsEmpty: false, Current: var current }) return;
         if (_progress?.Keys != current) _progress = new(current, context.Time.GetTimestamp());
@@ -46,8 +50,8 @@ internal sealed class KeyRetirement(
         var progress = _progress;
         try
         {
-            if (progress.Obstacle is not null) await EncryptAnewAsync(progress);
-            if (unfinished is not null) await RetireAsync(progress, unfinished);
+            if (progress.Obstacle is not null) await EncryptAnewAsync(progress, whyNotSwept);
+            if (unfinished is not null && progress.Obstacle is null) await RetireAsync(progress, unfinished);
         }
 #pragma warning disable CA1031 // A step that fails drops nothing, and the next one tries again.
         catch (Exception e)
@@ -59,32 +63,27 @@ internal sealed class KeyRetirement(
         }
     }
 
-    private async Task EncryptAnewAsync(Progress progress)
+    private async Task EncryptAnewAsync(Progress progress, string? whyNotSwept)
     {
         parts.EncryptFilesAnew();
         foreach (var protocol in protocols) await protocol.EncryptAnewAsync();
-        progress.Obstacle = null;
-        parts.Tell("the stored data are encrypted with the new sealing key");
+        progress.Obstacle = whyNotSwept;
+        if (whyNotSwept is null) parts.Tell("the stored data are encrypted with the new sealing key");
     }
 
     private async Task RetireAsync(Progress progress, HashSet<OperationId> unfinished)
     {
         var groups = protocols.SelectMany(static protocol => protocol.Groups).ToList();
-        var open = groups.SelectMany(static group => group.Open(static _ => true)).ToList();
-        unfinished.UnionWith(open.Select(static operation => operation.Id));
+        unfinished.UnionWith(groups.SelectMany(static group => group.Open(static _ => true)).Select(static operation => operation.Id));
 
         // A change that was signed just before the renewal may not be recorded yet.
-        if (context.Time.GetElapsedTime(progress.BegunAt) >= period / KeySweep.EarlyPart)
-            progress.Signed ??= [.. unfinished.Except(open.Where(one => one.Origin != context.Site).Select(static one => one.Id))];
-        if (progress.Signed?.Overlaps(unfinished) == false)
-            Change(progress, static keys => keys.Signers > 0 ? keys with { Signers = 0 } : keys);
-
+        var isEarly = context.Time.GetElapsedTime(progress.BegunAt) < period / KeySweep.EarlyPart;
         if (progress.Sealed is null && await AwaitedAsync(progress, groups) is { Count: > 0 } awaited)
         {
             var more = awaited.Count > NamesMax ? $" and {awaited.Count - NamesMax} more" : "";
             Tell(progress, $"stays until these sites have been up for a while: {string.Join(", ", awaited.Take(NamesMax))}{more}");
         }
-        else if ((progress.Sealed ??= unfinished).Overlaps(unfinished) || progress.Signed is null)
+        else if (isEarly || (progress.Sealed ??= unfinished).Overlaps(unfinished))
         {
             Tell(progress, "stays until earlier changes are finished. Run 'cheops operations' to see them");
         }
@@ -137,14 +136,11 @@ internal sealed class KeyRetirement(
 
     private sealed record Progress(KeySet Keys, long BegunAt)
     {
-        public string? Obstacle { get; set; } = "that is under way";
+        public string? Obstacle { get; set; } = UnderWay;
 
         public string Told { get; set; } = "";
 
-        /// <summary>The changes that a former key may have signed; null until they are known.</summary>
-        public HashSet<OperationId>? Signed { get; set; }
-
-        /// <summary>The changes that may be sealed for a former key; null until they are known.</summary>
+        /// <summary>The changes that may be sealed for a former key, or signed by one; null until they are known.</summary>
         public HashSet<OperationId>? Sealed { get; set; }
 
         public Dictionary<string, long> UpSince { get; } = new(StringComparer.Ordinal);

@@ -78,6 +78,10 @@ internal sealed class KeySweep(
         await Scheduling.Yield();
         var obstacle = "a group cannot be read or is not ready. Run 'cheops groups' to see which";
         NeededKeys? found = null;
+
+        // A thief of the former file has the keyring's secret, and so the key of every future name.
+        var isRenewing = Retirement.Obstacle is not null;
+        if (isRenewing) keyring.GiveUpSecret();
         try
         {
             _hasSucceeded = !context.Unreadable.All.Any()
@@ -90,8 +94,8 @@ internal sealed class KeySweep(
             (_hasSucceeded, obstacle) = (false, e is IOException ? e.Message : Quotes.TraceOf(e));
         }
 
-        // The keyring has a new secret by now, which a thief of the former file lacks.
-        await Retirement.StepAsync(_hasSucceeded && !_isEnding ? found!.Operations : null);
+        var whyNotSwept = !_hasSucceeded ? obstacle : isRenewing ? null : KeyRetirement.UnderWay;
+        await Retirement.StepAsync(_hasSucceeded && !_isEnding ? found!.Operations : null, whyNotSwept);
         (_endedAt, _failures) = (context.Time.GetTimestamp(), _hasSucceeded ? 0 : _failures + 1);
         if (_failures == EarlyPart)
             context.Events.Publish(new HousekeepingFailed($"finished requests stay readable, since no key can be dropped: {obstacle}"));

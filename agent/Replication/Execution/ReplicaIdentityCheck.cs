@@ -345,7 +345,7 @@ internal sealed class ReplicaIdentityCheck(
     private IdentityCheckResult Compare(Attempt attempt, string known, string identity)
     {
         // An earlier attempt may have given the replica the identity that the change sets.
-        if (IsSetTo(attempt.Operation, identity) == true) return IdentityCheckResult.Here;
+        if (attempt.Retry.MayBeExecuted && IsSetTo(attempt.Operation, identity) == true) return IdentityCheckResult.Here;
         if (context.Digests.AreSame(known, identity) == false) return new(ReplicaPresence.Absent, IsAnotherResource);
         if (!context.Digests.IsLost(known) || identity.Length == 0) return IdentityCheckResult.Here;
         if (!attempt.Job.IsConfirmed)

@@ -75,6 +75,19 @@ public sealed class GeneratedSecretTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_sites_own_key_does_not_become_the_replica_by_a_change_that_has_its_value()
+    {
+        await StartAsync();
+        var path = await CreateAsync("Site1 & Site2");
+        await HasAsync("note", "new");
+        var stranger = PutStranger();
+        await _shops.ChangeAsync("PUT", path, $$"""{"note":"new","secret":"{{_shops["Site2"].ValueOf(AtSite2, "secret")}}"}""");
+        await _shops.ChangeAsync("DELETE", path);
+        await _shops.Sites.PassAsync(PeriodMs);
+        Assert.Equal(stranger, _shops["Site2"].Held[AtSite2]);
+    }
+
+    [Fact]
     public async Task Another_key_for_a_mergeable_replicant_is_refused()
     {
         await StartAsync();

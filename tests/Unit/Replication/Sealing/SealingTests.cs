@@ -367,6 +367,19 @@ public sealed class SealingTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_renewal_at_an_idle_site_replaces_the_secret_of_future_keys()
+    {
+        await StartAsync();
+        await SendAsync("POST", "/v1/names", "first", "Site1 & Site2");
+        await SweepsAsync();
+        var leaked = _shops.Sites["Site2"].StoredKeyring![..Cipher.KeySize];
+        await SweepsAsync();
+        Assert.Equal(leaked, _shops.Sites["Site2"].StoredKeyring![..Cipher.KeySize]);
+        await RenewAsync("Site2");
+        Assert.NotEqual(leaked, _shops.Sites["Site2"].StoredKeyring![..Cipher.KeySize]);
+    }
+
+    [Fact]
     public async Task The_old_key_stays_for_a_site_that_is_cut_off_and_still_seals_for_it()
     {
         await StartAsync();
