@@ -33,6 +33,9 @@ internal readonly record struct StepResult(StepState State, string Detail = "")
 
     /// <summary>Of a refused write: whether another resource may still have a unique value that it needs, such as a name.</summary>
     public bool MayClash { get; init; }
+
+    /// <summary>Of a refused write: whether the service has responded with 403.</summary>
+    public bool IsForbidden { get; init; }
 }
 
 /// <summary>

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Mesh;
@@ -30,6 +31,9 @@ internal sealed class FleetResources(
     private readonly FollowedReplicas _replicas = parts.Replicas;
     private readonly ReplicaRepairer _repairer = parts.Repairer;
 
+    // The resources whose create with all users' values was forbidden last.
+    private readonly ConcurrentDictionary<long, bool> _refusedWhole = new();
+
     /// <inheritdoc/>
     public Task<StepResult> CreateAsync(Head head, Holding begun, ReadOnlyMemory<byte> content, bool overwrites) =>
         WithAsync(head, content, async copy =>
@@ -48,8 +52,9 @@ internal sealed class FleetResources(
             if (await TryUsersAsync(head, begun, copy) is { } tried) return tried;
 
             var policy = overwrites ? NameConflictPolicy.Replace : NameConflictPolicy.AdoptIfEqual;
-            var (result, outcome) = await _requests.AttemptAsync(head.Name, create.With(policy), null);
+            var (result, outcome) = await _requests.AttemptAsync(head.Name, ShareOf(create, begun, copy).With(policy), null);
             if (result.State == StepState.Failed) records.Forget(create.Id);
+            NoteCreate(begun, copy, result);
             return result.State == StepState.Done
                 ? Created(head, begun, copy, outcome!.Result)
                 : FollowerRequests.As(Actor.Of(create), result);
@@ -149,6 +154,16 @@ internal sealed class FleetResources(
         }
 
         return await CompleteAsync(head, copy, repair, record);
+    }
+
+    private DecodedOperation ShareOf(DecodedOperation create, Holding begun, FleetContent copy) =>
+        (_refusedWhole.ContainsKey(begun.Id) ? SharedCreate.MakersShare(create, WritersOf(copy)) : null) ?? create;
+
+    // The whole create and its maker's share take turns. A run would begin with the share alone.
+    private void NoteCreate(Holding begun, FleetContent copy, StepResult result)
+    {
+        if (result.State == StepState.Waiting || _refusedWhole.TryRemove(begun.Id, out _)) return;
+        if (result.IsForbidden && Writers.CountIn(copy) > 1 && !begun.Entry.Is(EntryMarks.Run)) _refusedWhole[begun.Id] = true;
     }
 
     // Null when the resource is to be created. A service that creates by PATCH has made it of one user's values.

@@ -66,7 +66,8 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
             null => (new(StepState.Failed, execution.Waiting!), null),
             { Kind: OutcomeKind.Done } => (StepResult.Done, outcome),
             { Kind: OutcomeKind.Absent } => (new(StepState.Missing, outcome.Result.Excerpt), outcome),
-            { Response: { } refusal } => (new(StepState.Failed, Describe(request, refusal, outcome.Result.Excerpt)), null),
+            { Response: { } refusal } =>
+                (new(StepState.Failed, Describe(request, refusal, outcome.Result.Excerpt)) { IsForbidden = refusal.Status == 403 }, null),
             _ => (new(StepState.Failed, outcome.Result.Excerpt), null),
         };
     }

@@ -17,11 +17,13 @@ internal sealed class WriterBook(ReplicationContext context, BlobStore blobs)
     /// <exception cref="FleetException">The resource has too many users for the write's.</exception>
     public static void RequireRoom(Author author, string address, DecodedOperation write)
     {
-        if (ContentOf(author, author.Draft.Find(address)) is not { } content || Writers.CountIn(content) < Writers.UsersMax
+        // A PUT takes the others' values over, unless the service ignores parts of it.
+        var most = write.Method == "PUT" ? Writers.UsersMax + 1 : Writers.UsersMax;
+        if (ContentOf(author, author.Draft.Find(address)) is not { } content || Writers.CountIn(content) < most
             || Writers.In(content)?.IndexOf(Actor.Of(write)) >= 0) return;
         throw new FleetException(
             422, $"{write.Replicant.DisplayPath()} has values of {Writers.UsersMax} users, and a fleet keeps no more apart. Nothing was "
-                + $"changed. Have one of them, such as {Actor.NamesOf([content.Actor])}, PUT the whole resource first");
+                + $"changed. PUT the whole resource first, for example as {Actor.NamesOf([content.Actor])}");
     }
 
     /// <summary>The writers of a resource that a write has left.</summary>

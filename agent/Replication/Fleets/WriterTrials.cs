@@ -22,14 +22,19 @@ internal sealed class WriterTrials(ReplicationContext context, LocalInstance ins
     /// <param name="create">The create, as that user's.</param>
     /// <param name="repair">The repair, likewise.</param>
     /// <param name="values">The user's values.</param>
-    /// <param name="absent">A record with a path at which a read has shown nothing; null for none.</param>
-    public async Task<StepResult?> TryNewAsync(DecodedOperation create, DecodedOperation repair, JsonObject values, ReplicantRecord? absent)
+    /// <param name="absent">A record with the path that the replica would have.</param>
+    /// <param name="readStatus">The status of a read at that path.</param>
+    public async Task<StepResult?> TryNewAsync(
+        DecodedOperation create, DecodedOperation repair, JsonObject values, ReplicantRecord absent, int readStatus)
     {
         var tried = await dryRuns.RunAsync(create, asSent: false);
         if (tried is { Status: < 300 }) return null;
         if (dryRuns.RefusalIn(create, tried) is { } refusal && await IsAboutValuesAsync(create, refusal.Status))
             return Refusal(refusal.Status);
-        if (absent is null) return null;
+
+        // A trial must not change a resource of the site's own. The create meets that one, and adopts it or fails.
+        if (readStatus is 401 or 403) return new(StepState.Failed, $"no user can be tried, since a read of the path gets {readStatus}");
+        if (readStatus is not (400 or 404 or 410)) return null;
 
         var path = instance.Ids.LocalPathOf(absent.Key, absent.Key.ItemPath());
         var patch = instance.Ids.ToLocal(repair, JsonTree.BytesOf(values)).ToArray();

@@ -137,6 +137,9 @@ internal sealed class InstanceClient(
     private async Task<bool> IsStrangerAsync(DecodedOperation operation, Caller user, CancellationToken cancellation)
     {
         if (operation.Profile.Whoami is not { } whoami || operation.Origin == context.Site || operation.Credentials.IsEmpty) return false;
+
+        // These profiles had no whoami in earlier releases. Without stand-ins, a refusal goes on failing the change instead of holding it.
+        if (whoami.NeedsOwnFile && !context.Mesh.Policy.StandIns.ContainsKey(operation.Replicant.Service)) return false;
         var request = InstanceRequest.For(operation, user, "GET", whoami.Target, "Accept: application/json\r\n"u8);
         return (await service.SendAsync(request, cancellation)).Response is { Status: 401 or 403 };
     }

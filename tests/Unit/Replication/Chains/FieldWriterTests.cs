@@ -189,7 +189,7 @@ public sealed class FieldWriterTests : StaffedChain
         Assert.Contains("has values of 32 users", await AsAsync("ops", "PATCH", "{'price':0}", status: 422), StringComparison.Ordinal);
         Assert.Equal("5", TeaAt(Office, "price"));
 
-        await AsAsync(Admin, "PUT", At(Office).Things[Tea].ToJsonString());
+        await AsAsync("user0", "PUT", At(Office).Things[Tea].ToJsonString());
         await AsAsync("ops", "PATCH", "{'price':0}");
         Assert.Equal("ready", await SettledAsync());
     }

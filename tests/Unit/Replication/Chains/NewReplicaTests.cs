@@ -48,6 +48,29 @@ public sealed class NewReplicaTests : StaffedChain
     }
 
     [Fact]
+    public async Task A_last_writer_who_may_not_even_read_is_tried_too()
+    {
+        await OpenAsync();
+        At(Shop).Tokens!.Remove(Dev);
+        var path = $"/v1/orders/{IdIn(await AsAsync(Admin, "POST", "{'price':5,'shelf':'a'}", "/v1/orders"))}";
+        await AsAsync(Dev, "PATCH", "{'price':0}", path);
+        Assert.Contains("no replica is made with what dev has written (price)", await SettledAsync(), StringComparison.Ordinal);
+        Assert.Equal([Tea], At(Shop).Things.Keys);
+    }
+
+    [Fact]
+    public async Task A_value_that_only_another_user_may_set_follows_the_makers_create()
+    {
+        Refusal = static write => write.User == Dev && write.Changes("price") ? 403 : null;
+        await OpenAsync(item: "{'name':'tea','shelf':'a'}", maker: Dev);
+        await AsAsync(Admin, "PATCH", "{'price':7}");
+        await OpenOtherAsync();
+        await UntilFleetAsync(OtherShop, "the shop is ready", static fleet => fleet.Here?.State == "ready");
+        Assert.Equal("7 'a'", TeaAt(OtherShop, "price", "shelf"));
+        Assert.Contains($"{OtherShop} admin price", Changed);
+    }
+
+    [Fact]
     public async Task A_creator_who_has_no_value_left_is_not_asked_for_although_the_service_has_filled_in_a_field()
     {
         await OpenAsync();
