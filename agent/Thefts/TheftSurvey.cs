@@ -64,7 +64,7 @@ internal sealed class TheftSurvey(TheftParts parts, TheftCalls calls)
 
     private bool IsOfOtherAdmin(SiteEntry stranger) => parts.Members.State is { } state
         && state.DeedsAbout(stranger.Key, DeedKind.Invited)
-            .Any(one => state.Catalog.Of(one.Signer) is not null && !state.Distrust.Has(one.Signer));
+            .Any(one => state.Catalog.Of(one.Signer) is { } signer && !state.Distrust.Has(one.Signer) && !parts.Trust.IsAdmin(signer.Site));
 
     private bool IsRecent(SiteStatus site) => PeerFeatures.Includes(
         Math.Max(site.EntryVersion, parts.Members.State?.Other(site.Name)?.Facts.ForGroups.EntryVersion ?? 0), PeerFeature.Thefts);

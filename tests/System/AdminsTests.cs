@@ -61,7 +61,7 @@ public sealed class AdminsTests() : HostsTest(4)
     [Fact]
     public async Task A_site_that_stays_against_its_removal_stops_dialing_the_one_that_removed_it()
     {
-        await Task.WhenAll(StartAsync(1), SetAdminsAsync(2, "Site2"));
+        await Task.WhenAll(SetAdminsAsync(1, "Site1"), SetAdminsAsync(2, "Site2"));
         await JoinAsync(2, 1);
         (await CheopsAsync(1, "sites", "remove", "Site2", "--force")).Succeeded();
         await SaysOfAsync(2, "Site1", "Site1 accepted a removal of Site2 that this site does not accept");

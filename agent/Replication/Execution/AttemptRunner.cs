@@ -29,6 +29,7 @@ internal sealed class AttemptRunner(
     InstanceClient client,
     RequestBuilder requests,
     OperationSender sender,
+    Journal journal,
     OutcomeResolver resolver,
     CreateLookup creates,
     OutcomeBuilder outcomes,
@@ -314,14 +315,15 @@ internal sealed class AttemptRunner(
         var isLasting = TransientRefusals.IsLasting(retry, context.Time);
         var mayPass = !isLasting && await _refusals.MayPassAsync(attempt, refusal);
         if (await identity.ExplainRefusalAsync(job, refusal, isFinal: !mayPass, cancellation) is { } absent) return absent;
-        retry.WasForbidden |= refusal.Status == 403;
+        await TransientRefusals.NoteAsync(journal, job, refusal);
         if (mayPass && !isRepetition) return null;
         if (refusal.Status == 409 && await identity.IsPredecessorTerminatingAsync(job, cancellation)) return null;
         if (refusal.Status is 400 or 409 && await readiness.IsBusyAsync(job, cancellation)) return null;
         if (refusal.Status == 409 && await conflicts.ResolveAsync(job, cancellation) is { } adopted) return adopted;
 
+        // A conflict of revisions is no sign that the service has had the request before.
         var outcome = isRepetition
-            ? await resolver.ResolveReplyAsync(job, reply, isRepetition, cancellation)
+            ? await resolver.ResolveReplyAsync(job, reply, !(mayPass && TransientRefusals.IsConflict(refusal)), cancellation)
             : await resolver.ResolveConflictAsync(job, refusal, retry.MayBeExecuted, cancellation) ?? ExecutionOutcome.Refused(refusal);
         if (outcome.Kind == OutcomeKind.Done) return outcome;
         if (mayPass || (outcome.Kind == OutcomeKind.InDoubt && !isLasting)) return null;

@@ -56,6 +56,7 @@ internal sealed class OperationExecutor
             instance.Client,
             requests,
             sender,
+            journal,
             _resolver,
             creates,
             outcomes,
@@ -169,7 +170,7 @@ internal sealed class OperationExecutor
         await DocumentShare.CoverAsync(job.Operation.Body);
         using var traced = _instance.Client.Spans?.Begin(job.Operation, job.Decides);
         var attempt = new Attempt(job, execution, retry, _context.Closing);
-        var result = TransientRefusals.Upheld(_context.Site, attempt, await RunOrDeclineAsync(attempt));
+        var result = TransientRefusals.Upheld(_context.Site, _journal, attempt, await RunOrDeclineAsync(attempt));
         if (result.Outcome is { Kind: var kind }) traced?.Conclude(WordFor(kind), kind is not (OutcomeKind.Done or OutcomeKind.Absent));
         var operation = job.Operation;
 

@@ -23,10 +23,19 @@ internal sealed class TransientRefusals(ReplicationContext context, InstanceClie
     /// <summary>Whether a refusal may come from a service that has just started, and does not know its users and kinds yet.</summary>
     public static bool MayBeOfStartup(BufferedResponse refusal) => refusal.Status is 403 or 404;
 
+    public static bool IsConflict(BufferedResponse refusal) => refusal.Status is 409 or 412;
+
+    /// <summary>Notes a 403 for <see cref="Upheld"/>. Only a group lets the journal forget it, and a fleet has notes of its own.</summary>
+    public static Task NoteAsync(Journal journal, ExecutionJob job, BufferedResponse refusal) =>
+        refusal.Status == 403 && job is { Operation.Kind: OperationKind.Update, Replicant.Operator: not Operation.OfFleet }
+        && job.Group != default
+            ? journal.NoteForbiddenAsync(job.Group, job.View.Position, job.Operation.Id)
+            : Task.CompletedTask;
+
     /// <summary>An attempt's result, unless the replica has gone after a 403. A repair would then bring what was refused.</summary>
-    public static AttemptResult Upheld(string site, Attempt attempt, AttemptResult result) =>
+    public static AttemptResult Upheld(string site, Journal journal, Attempt attempt, AttemptResult result) =>
         result.Outcome is { Kind: OutcomeKind.Absent, Result: { Status: ServiceResult.NoReplica, Excerpt: var why } }
-        && attempt is { Retry.WasForbidden: true, Job.Decides: false, Operation.Kind: OperationKind.Update }
+        && attempt is { Job.Decides: false, Operation.Kind: OperationKind.Update } && journal.WasForbidden(attempt.Operation.Id)
         && !attempt.Operation.TiesAt(site)
             ? new(ExecutionOutcome.Without(OutcomeKind.Refused, 403, $"the service responded with 403, and since then {why}"))
             : result;

@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto.Operations;
@@ -104,7 +105,8 @@ internal sealed class RecordMirror
                 if (slot.Begun is { } begun) noted.Remove(begun.Id);
             }
 
-            noted.RemoveAll(id => backlog.Locate(id) is var (slot, change) && !slot.Record.ProgressOf(_store.Site).IsPast(change));
+            noted.RemoveAll(id => (backlog.Locate(id) ?? backlog.Locate(Journal.RefusalIdOf(id))) is var (slot, change)
+                && !slot.Record.ProgressOf(_store.Site).IsPast(change));
         }
 
         await _store.SyncAsync();

@@ -16,7 +16,7 @@ public sealed class FleetDashboardTests(DashboardSites browser) : Chain, IClassF
 
         await using var tab = await browser.OpenAsync("", $"{Office.ApiUrl}/");
         await tab.ShowsAsync(
-            "[aria-label='Fleet till']", "1 halted 1 0 0 1 0 0", "last waiting 1 0 0 0 0 1", "shop-1 failed", "too expensive");
+            "[aria-label='Fleet till']", "1 halted 1 0 0 1 0 0", "last waiting 1 0 0 0 0 1", "shop-1 failed", "responded with 422");
         await using var atShop = await browser.OpenAsync("", $"{shop.ApiUrl}/");
         await atShop.ShowsAsync("[aria-label='Fleet till']", "written at office", "shop-2 waiting");
     }

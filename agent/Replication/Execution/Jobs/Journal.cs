@@ -144,6 +144,16 @@ internal sealed class Journal
     /// <summary>Notes, durably, that a request without a note has not reached the application.</summary>
     public Task NoteUnprocessedAsync(GroupId group, long index, OperationId id) => NoteDurablyAsync(id, new(group, index, 0, 503, ""));
 
+    /// <summary>The id under which a 403 for an operation is noted, and the reverse. That note says nothing of its execution.</summary>
+    public static OperationId RefusalIdOf(OperationId id) => new(id.Value ^ 403);
+
+    /// <summary>Notes, durably, that the service has forbidden a change. Its replica may be gone before the next attempt.</summary>
+    public Task NoteForbiddenAsync(GroupId group, long index, OperationId id) =>
+        WasForbidden(id) ? Task.CompletedTask : NoteDurablyAsync(RefusalIdOf(id), new(group, index, 0, 403, ""));
+
+    /// <summary>Whether the service has responded with 403 to an operation that is still open, also in an earlier run.</summary>
+    public bool WasForbidden(OperationId id) => Find(RefusalIdOf(id)) is { Status: 403 };
+
     private async Task NoteDurablyAsync(OperationId id, Note note)
     {
         try

@@ -45,9 +45,6 @@ internal sealed class RetryState(long startedAt, bool mayBeExecuted)
     /// <summary>Whether the service has reported, since it began to refuse, that it has loaded its users' roles.</summary>
     public bool KnowsRoles { get; set; }
 
-    /// <summary>Whether the service has responded with 403 to a change that is still retried.</summary>
-    public bool WasForbidden { get; set; }
-
     /// <summary>The outcome of a request that the service has accepted and not finished; null for none.</summary>
     public ExecutionOutcome? Accepted { get; set; }
 

@@ -37,10 +37,17 @@ internal sealed class ChangeAttempt
 
     public Change Change { get; }
 
+    /// <summary>Remembers a 403, so that no automatic repair brings the change if the replica is lost before the next attempt.</summary>
+    public Task NoteRefusalAsync(BufferedResponse refusal) => refusal.Status == 403 && Change.Request is { } request
+        ? _parts.Shared.Journal.NoteForbiddenAsync(_parts.Store.Id, 0, request.Id)
+        : Task.CompletedTask;
+
     /// <summary>The change's request; null when it has none.</summary>
     public DecodedOperation? Request => field ??= Change.Request is { } request ? _parts.Context.Decode(request) : null;
 
     public RetryState Retry { get; }
+
+    private bool WasForbidden => Change.Request is { } request && _parts.Shared.Journal.WasForbidden(request.Id);
 
     public Replica? Replica { get; }
 
@@ -117,7 +124,7 @@ internal sealed class ChangeAttempt
 
             // A replica that has skipped changes lacks what they left to the ones that are still to come.
             if (!edit.Progress.Passed.Covers(Change.Basis)) edit.Mark(Deviation.Partial);
-            var wasRefused = Retry.WasForbidden || edit.Progress.UnappliedOf(Change.Dot) is { Kind: not UnappliedState.Skipped };
+            var wasRefused = WasForbidden || edit.Progress.UnappliedOf(Change.Dot) is { Kind: not UnappliedState.Skipped };
             edit.Pass(Change, kind is { } unapplied ? SkippedValues.Noted(new(Change.Dot, unapplied, result!), wasRefused) : null);
             foreach (var ruling in kind == UnappliedState.Deferred ? [] : Rulings(edit.Record)) edit.Remove(new(ruling.Dot));
             also?.Invoke(edit);

@@ -247,7 +247,7 @@ internal sealed class RemoteValues(StepParts parts)
         if (result.Refusal is not { } refusal) return attempt.Fail(409, $"the replica differs in {result.Lacking}", Merge);
 
         var isLasting = TransientRefusals.IsLasting(attempt.Retry, parts.Context.Time);
-        attempt.Retry.WasForbidden |= refusal.Status == 403;
+        await attempt.NoteRefusalAsync(refusal);
         if ((!isLasting && TransientRefusals.MayBeOfStartup(refusal)) || await attempt.IsBlockedAsync(refusal))
             throw new IOException($"the service responded with {refusal.Status}");
 

@@ -13,6 +13,9 @@ public sealed class RefusedValueTests : CheckedShops
     /// <summary>The replica is lost while the site still retries the change.</summary>
     private const string Early = "early";
 
+    /// <summary>The same, while its agent is off.</summary>
+    private const string Restart = "restart";
+
     private const int Lasting = Proto.Bounds.FollowRefusedMs + Proto.Bounds.FollowPauseMaxMs + 5_000;
 
     // A skip must outlast the key of its request.
@@ -21,6 +24,8 @@ public sealed class RefusedValueTests : CheckedShops
     [Theory]
     [InlineData("&", "")]
     [InlineData("&", Early)]
+    [InlineData("&", Restart)]
+    [InlineData("&~", Restart)]
     [InlineData("&", "skip")]
     [InlineData("&", "retry")]
     [InlineData("&~", "")]
@@ -29,10 +34,17 @@ public sealed class RefusedValueTests : CheckedShops
     [InlineData("&~", "retry")]
     public async Task No_automatic_repair_brings_a_value_that_the_site_has_refused(string by, string decision)
     {
-        var refused = await RefusePriceAsync(by, decision == Early ? 2_000 : Lasting);
+        var refused = await RefusePriceAsync(by, decision is Early or Restart ? 2_000 : Lasting);
         if (decision == "skip") await DecideAsync(refused, decision);
         await SendAsync("PATCH", Tea, "{'note':'black'}");
         At("Site2").Items.Clear();
+        if (decision == Restart)
+        {
+            Sites["Site2"].RecoversJournal = true;
+            await CrashAsync("Site2");
+            await StartAsync("Site2");
+        }
+
         if (decision == "retry") await DecideAsync(refused, decision);
         await LetRepairAsync();
         Assert.Equal("0 - 0", Prices());
