@@ -191,7 +191,8 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     // The operator has allowed this, and the command then sends a copy.
     private async Task<AttemptResult> DeleteAsync(Repair repair)
     {
-        var reply = await SendAsync(repair, new MadeRequest("DELETE", repair.Path + repair.Query.OfUser, default));
+        var ending = ItemEndings.Of(repair.Attempt.Operation.Profile, repair.Path);
+        var reply = await SendAsync(repair, ending with { Target = ending.Target + repair.Query.OfUser });
         if (reply.Response is { Status: >= 300 } refusal && !IsInconclusive(reply))
             return Failed(repair.Attempt, $"the replica was not deleted{Explain(repair, refusal)}");
         repair.Attempt.Retry.MayBeExecuted = true;

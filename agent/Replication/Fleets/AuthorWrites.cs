@@ -44,7 +44,8 @@ internal sealed class AuthorWrites(
         var fleet = author.Head.Name;
         RequireOwnPath(fleet, write);
         RequireOwner(author, write);
-        if (write.Kind != OperationKind.Delete) WriterBook.RequireRoom(author, records.AddressOf(write.Replicant), write);
+        if (write.Kind == OperationKind.Delete) RequireEnding(author, write);
+        else WriterBook.RequireRoom(author, records.AddressOf(write.Replicant), write);
         var hidden = write.Kind == OperationKind.Delete ? await LookAtDependentsAsync(author, write) : [];
         var evidence = write.Kind == OperationKind.Delete ? await ReadBeforeAsync(fleet, write) : null;
         await author.IntendAsync(IntentOf(write, hidden), capture.EntriesAddedBy(author, write));
@@ -148,6 +149,16 @@ internal sealed class AuthorWrites(
         throw new FleetException(
             409, $"each user has their own {record.Resource}, and {record.Key.MetaId} in the fleet {author.Head.Name} is another user's. "
                 + "Nothing was changed. Send the request as that user, or name the kind's \"sameness\" in the profile");
+    }
+
+    // An author that lacks the resource takes a DELETE that keeps it for a deletion. Followers would end it.
+    private void RequireEnding(Author author, DecodedOperation deletion)
+    {
+        if (ItemEndings.Elsewhere(deletion.Profile, deletion.Path) is not { } ending
+            || author.Draft.Find(records.AddressOf(deletion.Replicant)) is null) return;
+        throw new FleetException(
+            422, $"this request keeps {deletion.Replicant.DisplayPath()}, and the other sites of a fleet can only delete it for good. "
+                + $"Nothing was changed. For that, send {ending.Method} {ending.Target}");
     }
 
     // A second POST might make a second resource.
@@ -294,12 +305,15 @@ internal sealed class AuthorWrites(
 
         var isInFleet = author.Draft.IsChangedBy(DraftChange.Of(DraftChangeKind.Delete, address));
         var isLasting = write.ResourceProfile is { IsContainer: true } or { Copy.HoldsData: true };
-        if (await RecordCascadeAsync(author, write, address, [address]) is { State: not StepState.Done } unread) return unread;
+        var seen = new HashSet<string> { address };
+        if (await RecordCascadeAsync(author, write, address, seen) is { State: not StepState.Done } unread) return unread;
         author.Delete(address);
         var why = isInFleet
             ? "the resource holds data or other resources, so a fleet does not delete it at other sites"
             : $"the resource is not in the fleet {author.Head.Name}";
-        return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? new(StepState.Done, WarningOfHidden(author))
+        string[] warnings = [WarningOfHidden(author), WriterBook.WarningOfDeletion(author, Actor.Of(write), seen)];
+        return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting)
+            ? new(StepState.Done, string.Join(". ", warnings.Where(static one => one.Length > 0)))
             : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: {why}");
     }
 

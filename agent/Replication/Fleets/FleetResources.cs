@@ -235,7 +235,7 @@ internal sealed class FleetResources(
         if (deletion.ResourceProfile!.Owners is not null && deletion.Rules.Writes.DeletionWithDependents() is { } options)
             deletion = deletion.WithHeader("Content-Type", "application/json").WithBody(options) with { HasBody = true };
 
-        var (result, outcome) = await _requests.AttemptAsync(head.Name, deletion, replica.Record);
+        var (result, outcome) = await _requests.AttemptAsync(head.Name, deletion.AsDeletion(), replica.Record);
         if (outcome is null) return result;
 
         // Some services go on showing for days what they have deleted. That is in nobody's way unless it keeps a name, or is busy.

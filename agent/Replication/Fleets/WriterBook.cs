@@ -59,6 +59,21 @@ internal sealed class WriterBook(ReplicationContext context, BlobStore blobs)
             + "user, also those that were refused there. Upgrade Cheops at the fleet's sites";
     }
 
+    /// <summary>What a client is told when followers delete as other users, since a deletion names none; empty for nothing.</summary>
+    /// <param name="author">The author, whose draft has the deletion.</param>
+    /// <param name="deleter">The deletion's user.</param>
+    /// <param name="addresses">The resource, and those that may have gone with it.</param>
+    public static string WarningOfDeletion(Author author, Actor deleter, HashSet<string> addresses)
+    {
+        // No follower gets a write that is deleted before it is signed.
+        var others = (author.Fleet.Editions.Find(author.Head.Newest.Root)?.Entries ?? [])
+            .Where(entry => addresses.Contains(entry.Address) && !entry.Is(EntryMarks.Lasting) && !author.Draft.Has(entry.Id))
+            .Select(entry => ContentOf(author, entry)?.Actor).OfType<Actor>().Where(user => !user.IsSameAs(deleter))
+            .DistinctBy(static user => Actor.NamesOf([user])).Take(3).ToList();
+        return others is [] ? ""
+            : $"the other sites delete each resource as its last writer, here {Actor.NamesOf(others)}, and not as this request's user";
+    }
+
     private static FleetContent? ContentOf(Author author, Entry? entry) =>
         entry is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(entry.Content));
 

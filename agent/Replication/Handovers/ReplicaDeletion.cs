@@ -36,7 +36,7 @@ internal sealed class ReplicaDeletion(ExecutionJob job, CancellationToken patien
         var (context, site) = (parts.Context, parts.Context.Site);
         var read = parts.Instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
         if (askedBy != site && read.User.Length > 0) read = read.Through(askedBy);
-        var job = ExecutionJob.Direct(read with { Kind = OperationKind.Delete, Method = "DELETE" }, site, record, asSent: false);
+        var job = ExecutionJob.Direct(read.AsDeletion(), site, record, asSent: false);
         using var deadline = context.DeadlineIn(Timeouts.HandoverDeletionMs, context.Closing);
         var deletion = new ReplicaDeletion(job, deadline.Token);
         try

@@ -4,6 +4,7 @@ using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Model;
@@ -124,6 +125,13 @@ internal sealed record DecodedOperation : Operation
 
     /// <summary>The same operation, whose requests may fall back to other credentials.</summary>
     public DecodedOperation WithFallback(FallbackOptions fallback) => this with { Options = Options with { Fallback = fallback } };
+
+    /// <summary>The deletion that ends the item at this operation's path.</summary>
+    public DecodedOperation AsDeletion()
+    {
+        var ending = ItemEndings.Of(Profile, Path);
+        return this with { Kind = OperationKind.Delete, Method = ending.Method, Target = ending.Target + Query };
+    }
 
     /// <summary>Operations are equal by what is recorded of them, whatever was computed so far.</summary>
     public bool Equals(DecodedOperation? other) => base.Equals(other);

@@ -61,12 +61,7 @@ internal sealed class NeedWithdrawal(
 
     private async Task<string> DeleteCopiesAsync(ReplicantRecord record, Principal user, CancellationToken cancellation)
     {
-        var deletion = instance.Operations.Read(user, record) with
-        {
-            Kind = OperationKind.Delete,
-            Method = "DELETE",
-            Operator = record.Operator,
-        };
+        var deletion = instance.Operations.Read(user, record).AsDeletion() with { Operator = record.Operator };
         var group = groups.Require(record);
         var submitted = (await group.SubmitAsync(deletion.Sparing(context.Site), reissue: null, cancellation)).Operation;
         if (submitted.IsRefused) throw new IOException(submitted.Describe());

@@ -80,12 +80,8 @@ internal sealed class Mover
 
         var profile = _parts.Shared.Context.ProfileOf(key);
         var principal = reader is null ? Principal.OperatorOf(record, profile) : Principal.AssertedIn(reader, profile);
-        var operation = _parts.Shared.Instance.Operations.Read(principal, record) with
-        {
-            Kind = OperationKind.Move,
-            Operator = record.Operator,
-            Method = deletesReplica ? "DELETE" : "GET",
-        };
+        var read = _parts.Shared.Instance.Operations.Read(principal, record);
+        var operation = (deletesReplica ? read.AsDeletion() : read) with { Kind = OperationKind.Move, Operator = record.Operator };
         if (options == MoveOptions.WithoutCopy) operation = operation.Tying(to.RemoveRange(from.Founding.Sites));
 
         // The old group would close the replicant, and the new one could not open it.
