@@ -1,5 +1,8 @@
+using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Api;
 using Cheops.Tests.Unit.Collaboration;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication.Chains;
 
@@ -9,10 +12,7 @@ public sealed class FollowerDeletionTests : StaffedChain
     [Fact]
     public async Task A_shop_deletes_by_the_request_that_ends_the_resource()
     {
-        await StartAsync(
-            "'items':{'collection':'/v1/items','id':'name','idChosenBy':'client','operations':{'hide':{'method':'DELETE','keeps':true}}},"
-            + "'files':{'collection':'/v1/files/{name}','about':{'item':'/v1/items/{name}','deletes':'DELETE'}}");
-        foreach (var site in (string[])[Office, Shop]) Sites[site].Services["shop"] = asked => ServeFilesAsync(site, asked);
+        await StartWithFilesAsync();
         MakeShops(Shop);
         await WriteAsync(201, "POST", "/v1/items", "{'name':'tea'}");
         Assert.Equal("ready", await SettledAsync());
@@ -22,6 +22,23 @@ public sealed class FollowerDeletionTests : StaffedChain
         await WriteAsync(200, "DELETE", "/v1/files/tea");
         Assert.Equal("ready", await SettledAsync());
         Assert.Empty(At(Shop).Things);
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_removed_site_deletes_by_the_request_that_ends_the_resource(string joint)
+    {
+        await StartWithFilesAsync();
+        await ExpectAsync(201, Office, "POST", "/v1/items", $"{Office} {joint} {Shop}", "{'name':'tea'}");
+        await UntilAsync("the shop has it", () => At(Shop).Things.ContainsKey(Tea));
+        await Sites.PassAsync(2_000);
+
+        var query = ImmutableDictionary<string, string>.Empty.Add("remove", Shop).Add("replica", "delete");
+        var request = new ApiRequest(HttpMethod.Post, $"/_cheops/v1/replicants/{Uri.EscapeDataString(Tea)}/sites", query, MayChange: true);
+        Assert.Null((await Sites.WithTimeAsync(Sites[Office].Replication!.Api.AnswerAsync(request).AsTask())).Problem);
+        await UntilAsync("the shop has deleted it", () => At(Shop).Things.IsEmpty);
+        Assert.Equal([Tea], At(Office).Things.Keys);
     }
 
     [Theory]
@@ -35,6 +52,14 @@ public sealed class FollowerDeletionTests : StaffedChain
             && line.Contains("as its last writer, here admin,", StringComparison.Ordinal)));
         Assert.Equal("ready", await SettledAsync());
         Assert.Contains($"DELETE {Tea} {Admin}", At(Shop).Writes);
+    }
+
+    private async Task StartWithFilesAsync()
+    {
+        await StartAsync(
+            "'items':{'collection':'/v1/items','id':'name','idChosenBy':'client','operations':{'hide':{'method':'DELETE','keeps':true}}},"
+            + "'files':{'collection':'/v1/files/{name}','about':{'item':'/v1/items/{name}','deletes':'DELETE'}}");
+        foreach (var site in (string[])[Office, Shop]) Sites[site].Services["shop"] = asked => ServeFilesAsync(site, asked);
     }
 
     // A DELETE of an item only marks it. It ends with its file.
