@@ -115,7 +115,7 @@ public sealed class VaultUserTests(VaultServers servers) : NamedUserTests(server
         await StartAsync($"office:approle role={Name} X-Vault-Token: root-secret");
         await ShopShowsAsync(Root, "/v1/secret/config", "200");
         await DirectAsync(1, Root, "POST /v1/sys/auth/approle", new { type = "approle" });
-        var policy = """path "secret/*" { capabilities = ["create", "read", "update"] }""";
+        var policy = """path "secret/*" { capabilities = ["create", "read", "update", "delete"] }""";
         await DirectAsync(1, Root, $"PUT /v1/sys/policies/acl/{Name}", new { policy });
         var role = new { role_id = Name, token_policies = Name, bind_secret_id = false, token_bound_cidrs = "127.0.0.0/8" };
         await DirectAsync(1, Root, $"POST /v1/auth/approle/role/{Name}", role);
@@ -124,6 +124,12 @@ public sealed class VaultUserTests(VaultServers servers) : NamedUserTests(server
         var user = ("X-Vault-Token", login.Json.GetProperty("auth").Text("client_token"));
         await ExpectAsync(200, user, Fleet, $"PUT /v1/secret/data/{Name}", """{"data":{"colour":"red"}}""");
         await ShopShowsAsync(Root, $"/v1/secret/data/{Name}", "red");
+
+        // A DELETE of the data only hides the latest version.
+        await ExpectAsync(422, user, Fleet, $"DELETE /v1/secret/data/{Name}");
+        await ExpectAsync(204, user, Fleet, $"DELETE /v1/secret/metadata/{Name}");
+        await ShopShowsAsync(Root, $"/v1/secret/metadata/{Name}", "404");
+        await FleetIsStableAsync();
     }
 }
 
