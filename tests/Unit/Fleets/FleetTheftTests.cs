@@ -107,6 +107,25 @@ public sealed class FleetTheftTests
     });
 
     [Fact]
+    public void An_author_that_was_cut_off_outranks_the_takes_of_the_thief() => Run(1, async () =>
+    {
+        _office.IsCut = true;
+        await _spare.Commands.TakeAsync(FleetWorld.FleetName);
+        await WriteAsync(_spare, "good for the thief");
+        Assert.Equal(("spare", "office"), (_shops[0].Fleet!.Head.Author, _office.Fleet!.Head.Author));
+        var taken = _spare.Fleet!.Head.Epoch;
+        _spare.Kill();
+
+        await ShutOutAsync();
+        Array.ForEach(_shops, Hears);
+        _office.IsCut = false;
+        await _world.RunAsync(60);
+        await WriteAsync(_office, "good rotated");
+        Assert.All(_shops, static shop => Assert.Equal("good rotated", ValueAt(shop)));
+        Assert.True(_office.Fleet.Head.Epoch.IsAfter(taken));
+    });
+
+    [Fact]
     public void A_stolen_fleet_that_no_admin_takes_is_followed_no_further_also_after_a_start() => Run(1, async () =>
     {
         _office.Kill();

@@ -173,15 +173,15 @@ public sealed class LostPutTests : CommandedSites
     public async Task A_conflict_of_revisions_is_no_sign_that_a_repeated_PUT_was_executed(int conflict)
     {
         _service = "viewed";
-        await CreateAsync("&", Json, """{"value":"one","url":"http://a"}""");
+        await CreateAsync("&", Json, """{"value":"one"}""");
         var statuses = new Queue<int>([500, conflict]);
         Sites["Site3"].Services[_service] = asked =>
             asked.FirstLine.StartsWith("PUT", StringComparison.Ordinal) && statuses.TryDequeue(out var status)
                 ? Task.FromResult<string?>(SimulatedSites.Answer(status, "{}", Json))
                 : AnswerAsync("Site3", asked);
-        _ = Sites["Site1"].AskAsync(_service, "PUT", Item, Json, """{"value":"one"}""");
+        _ = Sites["Site1"].AskAsync(_service, "PUT", Item + "?cas=1", Json, """{"value":"one"}""");
         await Sites.PassAsync(4 * RequestsInFlight.AbandonedTimeMaxMs);
-        Assert.Null(Parse(_versions["Site3"][^1])["url"]);
+        Assert.Equal([2, 2, 2], Names.Select(name => _versions[name].Count));
     }
 
     private static string ScopeOf(string symbol) => $"Scope: {string.Join($" {symbol} ", Names)}\r\n";
