@@ -86,6 +86,12 @@ internal sealed class FleetCommands(FleetSite site)
         return FleetInfos.Of(Parts, fleet);
     }
 
+    /// <summary>At an admin site, gets the neighbours' labels and heads, and the newest editions that they have.</summary>
+    /// <remarks>All are asked at once, whatever their last heartbeat said. One that has just failed would delay the others.</remarks>
+    public Task CatchUpAsync() => Parts.Trust.IsAdmin(Parts.Site)
+        ? Task.WhenAll(Parts.Links.Neighbours.Select(neighbour => CatchUpWithAsync(neighbour.Name)))
+        : Task.CompletedTask;
+
     /// <summary>Makes this site the author, from the newest edition that it can get.</summary>
     /// <exception cref="FleetException">This site is no admin, or knows no such fleet.</exception>
     public async Task<FleetTakenResponse> TakeAsync(string name)
@@ -168,6 +174,19 @@ internal sealed class FleetCommands(FleetSite site)
 
     private static T? Read<T>(ReadOnlyMemory<byte>? response)
         where T : ApiBody => response is { } json ? ApiJson.TryRead<T>(Encoding.UTF8.GetString(json.Span)) : null;
+
+    private async Task CatchUpWithAsync(string neighbour)
+    {
+        try
+        {
+            if (await site.News.AskAsync(neighbour) == NewsExchange.Outcome.NoResponse) return;
+            foreach (var fleet in site.All.ToArray()) await fleet.Transfer.FetchAsync(fleet.Head.Newest.Root);
+        }
+        catch (IOException e)
+        {
+            Parts.Warn($"this site has not got the newest editions of {neighbour}: {e.Message}");
+        }
+    }
 
     private void RequireAdmin(Fleet fleet)
     {

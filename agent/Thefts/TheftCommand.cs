@@ -20,6 +20,9 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
 {
     private const int ListingsMax = 4;
 
+    /// <summary>The thief may be a neighbour, and must not delay the command by responding slowly.</summary>
+    private static readonly TimeSpan CatchUpTimeMax = TimeSpan.FromSeconds(5);
+
     private readonly Turns<string> _turns = new();
     private readonly Queue<KeyValuePair<string, TheftPlan?>> _listings = new();
 
@@ -29,6 +32,10 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
     public async Task<TheftResponse> RunAsync(TheftRequest request)
     {
         using var turn = await _turns.TakeAsync("", CancellationToken.None);
+
+        // Afterwards nothing that the stolen site has signed is accepted, so its last edition would be missing from the list and the take.
+        if (request.Listing.Length == 0 && parts.Fleets() is { } fleets)
+            await Task.WhenAny(fleets.CatchUpAsync(), Task.Delay(CatchUpTimeMax, parts.Time));
         var plan = Plan(request);
         var (stolen, survey) = (plan?.Review.Site ?? request.Site, new TheftSurvey(parts, calls));
         var response = new TheftResponse

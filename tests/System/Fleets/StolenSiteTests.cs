@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Fleets;
@@ -53,7 +54,8 @@ public sealed class StolenSiteTests : Chain
         Assert.Contains("spare", (await Office.SitesAsync()).Keys);
 
         var told = await RunAsync(Office, "sites", "remove", "spare", "--stolen");
-        Assert.Matches("(?s)takes the fleet till.*office & spare +removed.*Not confirmed yet: shop-1.*ledger.*vault.*CHEOPS_ADMINS", told);
+        const string Parts = "(?s)takes the fleet till.*office & spare +removed.*Not confirmed yet: shop-1.*ledger.*vault.*CHEOPS_ADMINS";
+        Assert.True(Regex.IsMatch(told, Parts), $"{told}\n{Logs()}");
         await ExpectAsync(200, Office, "PATCH", Vault, Till, """{"key":"new"}""");
 
         // The thief is back, and so is a shop that has heard nothing.

@@ -126,6 +126,21 @@ public sealed class FleetTheftTests
     });
 
     [Fact]
+    public void An_admin_that_has_just_returned_takes_the_edition_that_its_shops_have() => Run(1, async () =>
+    {
+        await _spare.Commands.TakeAsync(FleetWorld.FleetName);
+        await _world.RunAsync(10);
+        _office.IsCut = true;
+        await WriteAsync(_spare, "good before the theft");
+        _spare.Kill();
+        _office.IsCut = false;
+
+        await _office.Commands.CatchUpAsync();
+        await ShutOutAsync();
+        Assert.Equal("good before the theft", ValueAt(_office));
+    });
+
+    [Fact]
     public void A_stolen_fleet_that_no_admin_takes_is_followed_no_further_also_after_a_start() => Run(1, async () =>
     {
         _office.Kill();
