@@ -32,10 +32,7 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
     public async Task<TheftResponse> RunAsync(TheftRequest request)
     {
         using var turn = await _turns.TakeAsync("", CancellationToken.None);
-
-        // Afterwards nothing that the stolen site has signed is accepted, so its last edition would be missing from the list and the take.
-        if (request.Listing.Length == 0 && parts.Fleets() is { } fleets)
-            await Task.WhenAny(fleets.CatchUpAsync(), Task.Delay(CatchUpTimeMax, parts.Time));
+        await CatchUpAsync(request);
         var plan = Plan(request);
         var (stolen, survey) = (plan?.Review.Site ?? request.Site, new TheftSurvey(parts, calls));
         var response = new TheftResponse
@@ -63,6 +60,13 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
         response.Done = !request.IsDryRun && response.Gaps.Length == 0 && troubles.Count == 0
             && response.Removal?.Groups.All(static one => one.Removed) != false;
         return response;
+    }
+
+    // After the removal, nothing that the stolen site has signed is accepted. The list and the take would lack its last edition.
+    private async Task CatchUpAsync(TheftRequest request)
+    {
+        if (request.Listing.Length == 0 && parts.Fleets() is { } fleets)
+            await Task.WhenAny(fleets.CatchUpAsync(), Task.Delay(CatchUpTimeMax, parts.Time));
     }
 
     // Null for a site of CHEOPS_PEERS, which has signed nothing.
