@@ -1,6 +1,7 @@
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 
@@ -57,9 +58,10 @@ internal sealed class KeyRetirement(
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            if (progress.Obstacle is not null) progress.Obstacle = e.Message;
-            if (IsNews(progress, e.Message))
-                context.Events.Publish(new HousekeepingFailed($"the old sealing key stays, and the agent retries: {e.Message}"));
+            var why = e is IOException ? e.Message : Quotes.TraceOf(e);
+            if (progress.Obstacle is not null) progress.Obstacle = why;
+            if (IsNews(progress, why))
+                context.Events.Publish(new HousekeepingFailed($"the old sealing key stays, and the agent retries: {why}"));
         }
     }
 
