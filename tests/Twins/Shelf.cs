@@ -17,6 +17,9 @@ public class Shelf(TimeProvider time, int firstNumber)
     /// <summary>The users by their tokens; null where anybody may do anything.</summary>
     public Dictionary<string, string>? Tokens { get; set; }
 
+    /// <summary>The status of a read of what is not there.</summary>
+    public int MissingStatus { get; set; } = 404;
+
     public int PriceMax { get; set; } = int.MaxValue;
 
     /// <summary>The price of a resource that is created without one; null for none.</summary>
@@ -90,7 +93,8 @@ public class Shelf(TimeProvider time, int firstNumber)
         if (!Things.TryGetValue(path, out var thing))
         {
             var listed = Things.Where(one => one.Key.StartsWith(path + "/", StringComparison.Ordinal)).Select(one => one.Value.DeepClone());
-            return method == "GET" && path.Count('/') == 2 ? (200, new JsonArray([.. listed])) : (404, null);
+            return method == "GET" && path.Count('/') == 2 ? (200, new JsonArray([.. listed]))
+                : (method == "GET" ? MissingStatus : 404, null);
         }
 
         foreach (var (gone, _) in Things.Where(one => method == "DELETE" && GoesWith(one.Key, one.Value, path)))

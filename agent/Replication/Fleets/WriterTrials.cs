@@ -33,8 +33,13 @@ internal sealed class WriterTrials(ReplicationContext context, LocalInstance ins
             return Refusal(refusal.Status);
 
         // A trial must not change a resource of the site's own. The create meets that one, and adopts it or fails.
-        if (readStatus is 401 or 403) return new(StepState.Failed, $"no user can be tried, since a read of the path gets {readStatus}");
-        if (readStatus is not (400 or 404 or 410)) return null;
+        var isNamed = AdoptedRecord.IsNamedByClients(create.ResourceProfile, absent.Key.MetaId);
+        if (isNamed && readStatus < 300) return null;
+        if (!ShowsNoResource(readStatus, isNamed))
+        {
+            var state = ServiceStatus.IsBusy(readStatus) ? StepState.Waiting : StepState.Failed;
+            return new(state, $"no user can be tried, since a read of the path gets {readStatus}");
+        }
 
         var path = instance.Ids.LocalPathOf(absent.Key, absent.Key.ItemPath());
         var patch = instance.Ids.ToLocal(repair, JsonTree.BytesOf(values)).ToArray();
@@ -76,6 +81,10 @@ internal sealed class WriterTrials(ReplicationContext context, LocalInstance ins
         return VerdictOn(reply)
             ?? (reply.Response!.Status < 300 || proof == TrialProof.NoRefusal ? null : Refusal(reply.Response.Status));
     }
+
+    // A service may fail in any way on an id that it would never give, such as a number beyond its column's range.
+    private static bool ShowsNoResource(int readStatus, bool isNamed) =>
+        isNamed ? readStatus is 400 or 404 or 410 : readStatus is >= 400 and not (401 or 403);
 
     private static StepResult Refusal(int status) => new(StepState.Failed, $"the service responded with {status}");
 

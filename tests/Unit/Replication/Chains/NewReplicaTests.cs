@@ -36,15 +36,36 @@ public sealed class NewReplicaTests : StaffedChain
         Assert.Contains("no replica is made with what dev has written (tags)", await OpenOtherAsync(), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task Users_are_tried_also_where_the_service_chooses_ids()
+    [Theory]
+    [InlineData(404)]
+    [InlineData(422)]
+    [InlineData(500)]
+    public async Task Users_are_tried_also_where_the_service_chooses_ids(int statusOfUnknownId)
     {
         await OpenAsync();
+        At(Shop).MissingStatus = statusOfUnknownId;
         var path = $"/v1/orders/{IdIn(await AsAsync(Admin, "POST", "{'price':5,'shelf':'a'}", "/v1/orders"))}";
         await AsAsync(Dev, "PATCH", "{'price':0}", path);
         await AsAsync(Admin, "PATCH", "{'shelf':'b'}", path);
         Assert.Contains("no replica is made with what dev has written (price)", await SettledAsync(), StringComparison.Ordinal);
         Assert.Equal([Tea], At(Shop).Things.Keys);
+    }
+
+    [Fact]
+    public async Task A_read_that_fails_for_a_moment_lets_no_user_pass_untried()
+    {
+        await OpenAsync();
+        await AsAsync(Dev, "PATCH", "{'price':0}");
+        await AsAsync(Admin, "PATCH", "{'shelf':'b'}");
+
+        // The first read looks for a resource to adopt.
+        var reads = 0;
+        At(OtherShop).BeforeEffect = request =>
+        {
+            At(OtherShop).MissingStatus = request == $"GET {Tea}" && ++reads == 2 ? 500 : 404;
+            return Task.CompletedTask;
+        };
+        Assert.StartsWith(NotMade + "the service responded with 403", await OpenOtherAsync(), StringComparison.Ordinal);
     }
 
     [Fact]
