@@ -81,8 +81,10 @@ public sealed class ReleasedAgentTests
             site.Settings["CHEOPS_NATS_SERVER"] = Releases.NatsServer;
         });
         var metaId = await sites.CreatedAsync(1, "tea", "7");
-        await sites.AssertReplicatedAsync("tea", metaId, 1, 2, 3);
+
+        // 0.2.0 knows its replica's id only once its report is committed there, which may be after the client's response.
         await sites.QuietAsync();
+        await sites.AssertReplicatedAsync("tea", metaId, 1, 2, 3);
         foreach (var site in (int[])[3, 2])
         {
             var direct = new Uri(sites.Of(site).Url);
