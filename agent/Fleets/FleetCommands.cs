@@ -88,9 +88,15 @@ internal sealed class FleetCommands(FleetSite site)
 
     /// <summary>At an admin site, gets the neighbours' labels and heads, and the newest editions that they have.</summary>
     /// <remarks>All are asked at once, whatever their last heartbeat said. One that has just failed would delay the others.</remarks>
-    public Task CatchUpAsync() => Parts.Trust.IsAdmin(Parts.Site)
-        ? Task.WhenAll(Parts.Links.Neighbours.Select(neighbour => CatchUpWithAsync(neighbour.Name)))
-        : Task.CompletedTask;
+    /// <returns>The neighbours that have failed, or have not finished within the time.</returns>
+    public async Task<string[]> CatchUpAsync(TimeSpan timeMax)
+    {
+        if (!Parts.Trust.IsAdmin(Parts.Site)) return [];
+        var asked = Parts.Links.Neighbours.ToDictionary(static one => one.Name, one => TryCatchUpWithAsync(one.Name));
+        await Task.WhenAll(asked.Values).OrCancelled(timeMax, Parts.Time, Parts.Closing).Ended();
+        var missed = asked.Where(static one => one.Value is not { IsCompletedSuccessfully: true, Result: true });
+        return [.. missed.Select(static one => one.Key).Order(StringComparer.Ordinal)];
+    }
 
     /// <summary>Makes this site the author, from the newest edition that it can get.</summary>
     /// <exception cref="FleetException">This site is no admin, or knows no such fleet.</exception>
@@ -175,16 +181,18 @@ internal sealed class FleetCommands(FleetSite site)
     private static T? Read<T>(ReadOnlyMemory<byte>? response)
         where T : ApiBody => response is { } json ? ApiJson.TryRead<T>(Encoding.UTF8.GetString(json.Span)) : null;
 
-    private async Task CatchUpWithAsync(string neighbour)
+    private async Task<bool> TryCatchUpWithAsync(string neighbour)
     {
         try
         {
-            if (await site.News.AskAsync(neighbour) == NewsExchange.Outcome.NoResponse) return;
+            if (await site.News.AskAsync(neighbour) == NewsExchange.Outcome.NoResponse) return false;
             foreach (var fleet in site.All.ToArray()) await fleet.Transfer.FetchAsync(fleet.Head.Newest.Root);
+            return true;
         }
         catch (IOException e)
         {
             Parts.Warn($"this site has not got the newest editions of {neighbour}: {e.Message}");
+            return false;
         }
     }
 

@@ -26,6 +26,9 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
     private readonly Turns<string> _turns = new();
     private readonly Queue<KeyValuePair<string, TheftPlan?>> _listings = new();
 
+    // The neighbours that the last catching up has missed. The command's second request does not catch up again.
+    private string[] _unheard = [];
+
     /// <exception cref="FleetException">The request is refused, and has changed nothing.</exception>
     /// <exception cref="Membership.JoinException">The same, for a name that several machines have had.</exception>
     /// <exception cref="IOException">The disk fails.</exception>
@@ -54,7 +57,7 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
         string[] names = [stolen, .. plan?.Unlinked.Where(plan.Review.MayKeep).Select(static one => one.Site) ?? []];
         await survey.RunAsync(plan?.Review.Keys[0] ?? "", names, isDone: !request.IsDryRun);
         var troubles = request.IsDryRun ? [] : await FinishAsync(response, plan, survey);
-        var remains = new TheftRemains(parts, stolen, plan, survey);
+        var remains = new TheftRemains(parts, stolen, plan, survey, [.. _unheard.Except(names)]);
         (response.Confirmed, response.Unconfirmed, response.Gaps) = ([.. survey.Confirmed], [.. survey.Unconfirmed], survey.Gaps);
         (response.Resources, response.Remaining) = (remains.Resources, [.. troubles, .. remains.Steps(response.Fleets)]);
         response.Done = !request.IsDryRun && response.Gaps.Length == 0 && troubles.Count == 0
@@ -65,8 +68,7 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
     // After the removal, nothing that the stolen site has signed is accepted. The list and the take would lack its last edition.
     private async Task CatchUpAsync(TheftRequest request)
     {
-        if (request.Listing.Length == 0 && parts.Fleets() is { } fleets)
-            await Task.WhenAny(fleets.CatchUpAsync(), Task.Delay(CatchUpTimeMax, parts.Time));
+        if (request.Listing.Length == 0 && parts.Fleets() is { } fleets) _unheard = await fleets.CatchUpAsync(CatchUpTimeMax);
     }
 
     // Null for a site of CHEOPS_PEERS, which has signed nothing.

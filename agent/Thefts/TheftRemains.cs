@@ -9,7 +9,8 @@ namespace Cheops.Agent.Thefts;
 /// <param name="stolen">The stolen site.</param>
 /// <param name="plan">Null for a site of <c>CHEOPS_PEERS</c>.</param>
 /// <param name="survey">What the sites have reported.</param>
-internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? plan, TheftSurvey survey)
+/// <param name="unheard">The neighbours whose labels and editions this site has not got before the list.</param>
+internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? plan, TheftSurvey survey, string[] unheard)
 {
     /// <summary>Most sites that one sentence names.</summary>
     private const int NamedMax = 8;
@@ -59,6 +60,9 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
         var state = parts.Members.State!;
         if (plan!.Unlinked.Any(review.MayKeep) || plan.SuspendedLabels.Any())
             yield return "To keep what is suspended, repeat the command with --keep. Remove the other suspended sites";
+        if (unheard.Length > 0 && parts.Mesh.Policy.Honours(stolen, isProven: true))
+            yield return $"{Names(unheard)} did not respond in time, so this site may lack the last labels and editions of {stolen}. "
+                + "Check the labels and the fleets' resources";
         if (review.Removed.Select(static one => one.Site).Where(site => !state.Catalog.Called(site).Any()).ToArray() is [_, ..] removed)
             yield return $"{stolen} has removed {Names(removed)}. Invite those again that should be members";
         var strangers = state.Strangers

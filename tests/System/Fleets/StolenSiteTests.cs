@@ -115,6 +115,19 @@ public sealed class StolenSiteTests : Chain
     }
 
     [Fact]
+    public async Task ANeighbourThatHangsIsNamedSinceItMayHaveTheLastEdition()
+    {
+        await InvitedAsync(Office, NewSite("spare"));
+        var kiosk = await InvitedAsync(Office, NewSite("kiosk"));
+        await Task.WhenAll(Office.SeesAsync("kiosk", "up"), Office.SeesAsync("spare", "up"));
+        string[] dryRun = ["sites", "remove", "spare", "--stolen", "--dry-run"];
+        await Wait.UntilAsync("all respond", async () => !(await RunAsync(Office, dryRun)).Contains("in time", StringComparison.Ordinal));
+
+        kiosk.Agent.Signal(Daemon.SigStop);
+        Assert.Contains("kiosk did not respond in time", await RunAsync(Office, dryRun), StringComparison.Ordinal);
+    }
+
+    [Fact]
     [Trait("Needs", "releases")]
     public async Task AReleasedSiteIsNamedAndStillLosesTheSiteAndItsLabels()
     {

@@ -135,9 +135,16 @@ public sealed class FleetTheftTests
         _spare.Kill();
         _office.IsCut = false;
 
-        await _office.Commands.CatchUpAsync();
+        Assert.Empty((await _office.Commands.CatchUpAsync(TimeSpan.FromSeconds(5))).Except(["spare"]));
         await ShutOutAsync();
         Assert.Equal("good before the theft", ValueAt(_office));
+    });
+
+    [Fact]
+    public void Neighbours_that_do_not_tell_their_editions_in_time_are_named() => Run(1, async () =>
+    {
+        Assert.Empty(await _office.Commands.CatchUpAsync(TimeSpan.FromSeconds(5)));
+        Assert.Contains("shop-1", await _office.Commands.CatchUpAsync(TimeSpan.Zero));
     });
 
     [Fact]
