@@ -241,6 +241,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>What its agent has told of the end of former keys.</summary>
         public System.Collections.Concurrent.ConcurrentQueue<string> Renewal { get; } = new();
 
+        /// <summary>Stands for the rewriting of its files after a renewal of the sealing key.</summary>
+        public Action EncryptFilesAnew { get; set; } = static () => { };
+
         /// <summary>The file of its keyring; null for none.</summary>
         public byte[]? StoredKeyring { get; set; }
 
@@ -315,7 +318,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Seal = seal,
                 Keyring = keyring,
                 KeySweepPeriod = _all.KeySweepPeriod,
-                Renewal = new(static () => { }, Renewal.Enqueue),
+                Renewal = new(() => EncryptFilesAnew(), Renewal.Enqueue),
                 SiteKeys = SiteKeys,
                 SiteUsers = SiteUsers,
                 Credentials = Credentials,

@@ -3,6 +3,7 @@ using System.Text;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication.Sealing;
@@ -363,6 +364,22 @@ public sealed class SealingTests : IAsyncLifetime
         _atSite2.Clear();
         _shops["Site2"].BusyFor = "";
         await ArrivesAsync("second", Places);
+        await OldKeyEndsAsync("Site2");
+    }
+
+    [Fact]
+    public async Task The_old_key_stays_while_files_cannot_be_encrypted_anew_and_the_reason_quotes_no_value()
+    {
+        await StartAsync();
+        var site = _shops.Sites["Site2"];
+        site.EncryptFilesAnew = static () => throw new FormatException("'hunter2' is malformed");
+        _shops.SealOf("Site2").Renew(KeySet.Create());
+        var obstacle = await _shops.Sites.WithTimeAsync(site.Replication!.Keys.SweepNowAsync());
+        Assert.StartsWith($"System.FormatException: {Quotes.Placeholder}", Quotes.Withheld(obstacle!), StringComparison.Ordinal);
+        await SweepsAsync();
+        Assert.Single(_shops.SealOf("Site2").Keys.Former);
+
+        site.EncryptFilesAnew = static () => { };
         await OldKeyEndsAsync("Site2");
     }
 
