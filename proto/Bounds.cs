@@ -648,6 +648,9 @@ public static class Bounds
     /// <summary>How long <c>join</c> and <c>leave</c> wait for the agent.</summary>
     public const int JoinTimeMaxMs = 60_000;
 
+    /// <summary>How long a renewal of a site's keys waits for those of other sites.</summary>
+    public const int RenewalWaitMaxMs = 180_000;
+
     // ---- links through other sites -------------------------------------------------------------------------------------
 
     /// <summary>

@@ -50,7 +50,8 @@ internal static class MeshCommands
             site's open invitations. Another site must be up, and links drop for about a second. If they do not
             come back, run 'cheops invite SITE --again' at another site, and join again. Take a new backup.
 
-            A site that is down, and links only with this one, has to be invited anew afterwards.
+            Sites that renew at the same time take turns, for up to 3 minutes. A site that is down learns the new
+            keys from a neighbour that has kept its own. Without one, it needs 'cheops invite SITE --again' here.
 
             The command also replaces sealing.key, and encrypts the stored data anew. If that key is a systemd
             credential, it prints the steps.
@@ -66,7 +67,9 @@ internal static class MeshCommands
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var isKey = invocation.Has(NewKey);
-        var reply = await client.PostAsync($"{MembersApi.RenewedPath}{(isKey ? "?key=1" : "")}", Bounds.JoinTimeMaxMs);
+        var reply = await (isKey
+            ? client.PostAsync($"{MembersApi.RenewedPath}?key=1", Bounds.RenewalWaitMaxMs + Bounds.JoinTimeMaxMs)
+            : client.PostAsync(MembersApi.RenewedPath, Bounds.JoinTimeMaxMs));
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
         var response = reply.Read<RenewResponse>();
         var missing = string.Join(", ", response.Missing);
@@ -75,8 +78,8 @@ internal static class MeshCommands
             : response.KeepsLinkKeys ? "the links keep their keys. If CHEOPS_MESH_KEY has leaked, replace it and the CA"
             : "this site has new keys, and the old ones are refused from now on");
         if (missing.Length > 0) await invocation.Out.WriteLineAsync(isKey
-            ? $"these sites link with the new keys through another site: {missing}. If one has no other link, run "
-                + "'cheops leave --force' there and 'cheops sites remove SITE --force' here, and invite it anew"
+            ? $"these sites link with the new keys through another site: {missing}. If one stays unlinked, run "
+                + "'cheops invite SITE --again' here, and join there with that line. Do not renew again before that"
             : $"the certificates from sites that are down were not renewed, and stay valid: {missing}");
         return isKey ? await SealingKeyReport.PrintAsync(invocation, response) : ExitCode.Ok;
     }

@@ -63,13 +63,28 @@ internal static class Joining
     {
         if (listed is not null && !listed.Contains(line.Inviter))
             return new($"{line.Inviter} would not be linked: {Unlisted(line.Inviter)}", isFinal: true) { IsOfSettings = true };
-        if (state?.Distrust.Has(line.InviterKey) == true)
-            return new($"{line.Inviter} is stolen or suspended. Get an invitation from an admin site", isFinal: true);
-        if (state is null || !state.Others.Any() || state.Others.Any(one => one.Key == line.InviterKey)) return null;
+        if (state?.Distrust.Has(line.InviterKey) == true) return Distrusted(line);
+
+        // The inviting site may have new keys. Its greeting shows that.
+        return state is null || state.Other(line.Inviter) is not null ? null : OfOtherMesh(state, line, null);
+    }
+
+    /// <summary>That a member is invited by a site of another mesh; null when it is none, or the inviting site is of its own.</summary>
+    /// <param name="state">This site's membership.</param>
+    /// <param name="line">The line.</param>
+    /// <param name="inviter">The entry of the line's key; null when it is not known.</param>
+    internal static JoinException? OfOtherMesh(MemberState state, JoinLine line, SiteEntry? inviter)
+    {
+        var key = (inviter is null ? null : state.Catalog.FormerOf(inviter)?.Key) ?? line.InviterKey;
+        if (state.Distrust.Has(key)) return Distrusted(line);
+        if (!state.Others.Any() || state.Others.Any(one => one.Key == key)) return null;
         var others = string.Join(", ", state.Others.Select(one => one.Site).Order(StringComparer.Ordinal));
         return new(
             $"this site is already in a mesh with {others}. To join the mesh of {line.Inviter}, run 'cheops leave' first", isFinal: true);
     }
+
+    private static JoinException Distrusted(JoinLine line) =>
+        new($"{line.Inviter} is stolen or suspended. Get an invitation from an admin site", isFinal: true);
 
     /// <summary>Tells that a site is not listed here, and what to do.</summary>
     public static string Unlisted(string site) =>
@@ -150,6 +165,8 @@ internal static class Joining
         progress?.Enter(Phase.Joining, [line.Inviter]);
         var greeting = JoinTalk.ReadGreeting(await call.AskAsync(JoinTalk.Greet, default, cancellation), out var refusal)
             ?? throw Refused(refusal, line);
+        var inviter = SiteEntry.Read(greeting.Entry) is { } told && told.Key == line.InviterKey ? told : null;
+        if (OfOtherMesh(state, line, inviter) is { } obstacle) throw obstacle;
         CheckClock(greeting.Time, line, time, warn);
         using var authority = SiteAuthority.Open(state);
         var own = SiteEntry.Make(
@@ -164,7 +181,7 @@ internal static class Joining
                 ForGroups = forGroups,
             },
             authority.Sign);
-        var answer = SiteEntry.Read(greeting.Entry) is { } inviter && inviter.Key == line.InviterKey
+        var answer = inviter is not null
             ? await call.AskAsync(JoinTalk.Exchange, JoinTalk.AskExchange(own, authority.IssueFor(inviter, time.GetUtcNow())), cancellation)
             : await call.AskAsync(JoinTalk.Enter, own.Written, cancellation);
         var welcome = OwnWelcome(answer, own, line);

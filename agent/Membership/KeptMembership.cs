@@ -28,6 +28,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     private Task? _woken;
     private readonly ConcurrentDictionary<string, SiteEntry> _welcomedBy = new();
     private readonly ConcurrentDictionary<string, string> _removedAt = new();
+    private readonly List<Func<MemberState, MemberState>> _promised = [];
     private SitePolicy? _reviewed;
     private volatile SiteAuthority? _authority;
     private long _keptAt;
@@ -210,7 +211,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
 
     private void Keep(MemberState state)
     {
-        parts.Data.Keep(FileName, state.Write());
+        parts.Data.Keep(FileName, _promised.Aggregate(state, static (now, change) => change(now)).Write());
         (_keptAt, _isBehind, _isFull) = (NowMs, false, false);
     }
 
@@ -257,6 +258,23 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
             if (!ReferenceEquals(after, _state)) Keep(after);
             return _state = after;
         }
+    }
+
+    /// <summary>Stores a change that a start finds, while this agent goes on without it. Making it twice must do no harm.</summary>
+    /// <returns>Ends the promise, once the change has been made.</returns>
+    /// <exception cref="IOException">It cannot be kept, or there is no membership any more.</exception>
+    public Action Promise(Func<MemberState, MemberState> change)
+    {
+        lock (_gate)
+        {
+            Keep(change(_state ?? throw new IOException($"{parts.Site} has left the mesh")));
+            _promised.Add(change);
+        }
+
+        return () =>
+        {
+            lock (_gate) _promised.Remove(change);
+        };
     }
 
     /// <summary>The invited sites with lasting links that are up.</summary>

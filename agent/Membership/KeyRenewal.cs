@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
@@ -12,6 +13,13 @@ namespace Cheops.Agent.Membership;
 /// </remarks>
 internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, MemberLinks links, MemberTalk talk)
 {
+    private const int PauseMinMs = 250, PauseMaxMs = 2_000;
+
+    /// <summary>How long a renewal waits for a neighbour that was up lately, and does not respond.</summary>
+    private static readonly TimeSpan LinkPatience = TimeSpan.FromSeconds(8);
+
+    private readonly RenewalTurn _turn = new(parts.Time);
+
     /// <summary>Renews the certificates that this site shows, and those with which it dials others. Links stay up.</summary>
     /// <returns>The sites that gave none now.</returns>
     /// <exception cref="JoinException">There is nothing to renew.</exception>
@@ -31,61 +39,128 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
     /// </summary>
     /// <param name="sealing">Is begun once the other sites have agreed, so that the new links announce its key from their start.</param>
     /// <returns>The sites that need another site for the new keys, or for certificates to dial this one.</returns>
-    /// <exception cref="JoinException">No other site would know the new keys.</exception>
+    /// <exception cref="JoinException">No other site would know the new keys, or others go on renewing theirs.</exception>
     public async Task<string[]> RenewKeyAsync(ISealingRenewal? sealing)
+    {
+        var (begun, calmSince) = (parts.Time.GetTimestamp(), parts.Time.GetTimestamp());
+        while (true)
+        {
+            var (unserved, rival) = await TryRenewKeyAsync(sealing, isPatient: parts.Time.GetElapsedTime(calmSince) < LinkPatience);
+            if (unserved is not null) return unserved;
+            if (rival is not null) calmSince = parts.Time.GetTimestamp();
+            if (rival is not null && parts.Time.GetElapsedTime(begun).TotalMilliseconds >= Bounds.RenewalWaitMaxMs)
+                throw new JoinException($"the keys were not renewed, since {rival} is renewing its own. Retry", isFinal: false);
+
+            // Sites that have got in each other's way must not meet again.
+            await Task.Delay(TimeSpan.FromMilliseconds(Random.Shared.Next(PauseMinMs, PauseMaxMs)), parts.Time);
+        }
+    }
+
+    // Without a result, nothing has changed. The rival is the site that has the turn, here or at a neighbour.
+    private async Task<(string[]? Unserved, string? Rival)> TryRenewKeyAsync(ISealingRenewal? sealing, bool isPatient)
     {
         await links.Turn.WaitAsync();
         try
         {
             var state = Linked();
+            if (_turn.Take(parts.Site) is { } holder) return (null, holder);
+
             using var authority = SiteAuthority.Make();
             var linkKey = SiteAuthority.NewKey();
-            var facts = PlacedFor(state) with
+            var own = SuccessorWith(state, authority, linkKey);
+            var up = kept.UpNow(state).ToArray();
+            var replies = await Task.WhenAll(up.Select(other => AskForTurnAsync(other, own)));
+            var given = replies.Select(static one => one.Given).OfType<GivenCertificates>().ToImmutableDictionary(static one => one.By);
+            var rival = replies.Select(static one => one.Rival).FirstOrDefault(static one => one is not null);
+            if (rival is not null || (isPatient && Awaited(state).Any(other => !given.ContainsKey(other.Key))))
             {
-                Authority = authority.Certificate,
-                LinkKey = SiteAuthority.PublicKeyOf(linkKey),
-                At = kept.NowMs,
-            };
-            var succession = Succession.Make(facts, SiteAuthority.PublicKeyOf(state.AuthorityKey), kept.Authority.Sign);
-            var own = SiteEntry.Make(facts with { Succession = succession }, authority.Sign);
-            var given = (await Task.WhenAll(kept.UpNow(state).Select(other => talk.SucceedAsync(other, own)))).OfType<GivenCertificates>()
-                .ToDictionary(one => one.By);
-            if (given.Count == 0)
-                throw new JoinException("the keys cannot be renewed: all other sites are down. Retry when one is up", isFinal: false);
+                await Task.WhenAll(up.Where((_, at) => replies[at].Rival is null).Select(GiveTurnBackAsync));
+                return (null, rival);
+            }
 
-            sealing?.Begin();
-
-            // Kept before anybody gives up the former ones: a full disk or a crash must not leave this site with keys that are removed.
-            var former = state.Own.Key;
-            Deed Renewed(MemberState now) =>
-                Deed.Make(DeedKind.Renewed, former, own.Site, facts.At, now.InEffectOf(former), own.Key, authority.Sign);
-            kept.Reopen(now => now.Learn(Catalog.Unjudged.With(own).With([Renewed(now)]), parts.Mesh.Policy) with
-            {
-                AuthorityKey = authority.PrivateKey,
-                LinkKey = linkKey,
-                Own = own,
-                Certificates = given.ToImmutableDictionary(),
-                Invitations =
-                    [.. now.Invitations.Select(one => one.IsOpen(kept.NowMs) ? one with { EndedAt = kept.NowMs, UsedBy = "" } : one)],
-            });
-            links.ShowAnew();
-            parts.Tell("this site has new keys, and the old ones were removed");
-            var asked = state.Others.Where(other => given.ContainsKey(other.Key)).ToList();
-            var told = await Task.WhenAll(asked.Select(other => TellSucceededAsync(other, own, authority)));
-            if (!told.Any(static one => one.Knows))
-                throw new JoinException(
-                    "this site has new keys, but no other site has confirmed them. If its links stay down, "
-                        + $"run 'cheops invite {own.Site} --again' at another site and join here with that line. "
-                        + "Then repeat this command, which has not finished with the sealing key",
-                    isFinal: false);
-            var unserved = state.Others.Except(asked.Where((_, at) => told[at].CanLink));
-            return [.. unserved.Select(other => other.Site).Order(StringComparer.Ordinal)];
+            return (await ReplaceAsync(state, own, authority, linkKey, given, sealing), null);
         }
         finally
         {
+            _turn.Release(parts.Site);
             links.Turn.Release();
             kept.Wake();
         }
+    }
+
+    private SiteEntry SuccessorWith(MemberState state, SiteAuthority authority, byte[] linkKey)
+    {
+        var facts = PlacedFor(state) with
+        {
+            Authority = authority.Certificate,
+            LinkKey = SiteAuthority.PublicKeyOf(linkKey),
+            At = kept.NowMs,
+        };
+        var succession = Succession.Make(facts, SiteAuthority.PublicKeyOf(state.AuthorityKey), kept.Authority.Sign);
+        return SiteEntry.Make(facts with { Succession = succession }, authority.Sign);
+    }
+
+    // A link that has just dropped is about to come back, as after another site's renewal.
+    private IEnumerable<SiteEntry> Awaited(MemberState state)
+    {
+        var lately = parts.Mesh.Sites.Where(site => parts.Time.GetUtcNow() - site.HeardAt < LinkPatience).Select(static site => site.Name);
+        return kept.UpNow(state).Concat(lately.Select(state.Other).OfType<SiteEntry>().Where(other => kept.IsLinked(state, other)));
+    }
+
+    private async Task<(GivenCertificates? Given, string? Rival)> AskForTurnAsync(SiteEntry other, SiteEntry own)
+    {
+        try
+        {
+            var response = await parts.CallAsync(other.Site, MemberCalls.SuccessionPath, own.Written);
+            if (response.Status != 200) return default;
+            await Scheduling.Yield();
+            var reader = new EntryReader(response.Body);
+            return reader.Text(Bounds.SiteNameLengthMax) is var rival && reader.IsWhole
+                ? (null, Printable.Line(rival))
+                : (MemberTalk.ReadGiven(response.Body, other.Key), null);
+        }
+        catch (IOException)
+        {
+            return default;
+        }
+    }
+
+    // Where that fails, the turn ends by its lease.
+    private async Task GiveTurnBackAsync(SiteEntry other) => await parts.CallAsync(other.Site, MemberCalls.SuccessionPath, default).Ended();
+
+    private async Task<string[]> ReplaceAsync(
+        MemberState state, SiteEntry own, SiteAuthority authority, byte[] linkKey, ImmutableDictionary<string, GivenCertificates> given,
+        ISealingRenewal? sealing)
+    {
+        if (given.IsEmpty)
+            throw new JoinException("the keys cannot be renewed: all other sites are down. Retry when one is up", isFinal: false);
+
+        sealing?.Begin();
+
+        // Kept before anybody gives up the former ones: a full disk or a crash must not leave this site with keys that are removed.
+        var former = state.Own.Key;
+        Deed Renewed(MemberState now) =>
+            Deed.Make(DeedKind.Renewed, former, own.Site, own.Facts.At, now.InEffectOf(former), own.Key, authority.Sign);
+        kept.Reopen(now => now.Learn(Catalog.Unjudged.With(own).With([Renewed(now)]), parts.Mesh.Policy) with
+        {
+            AuthorityKey = authority.PrivateKey,
+            LinkKey = linkKey,
+            Own = own,
+            Certificates = given,
+            Invitations = [.. now.Invitations.Select(one => one.IsOpen(kept.NowMs) ? one with { EndedAt = kept.NowMs, UsedBy = "" } : one)],
+        });
+        links.ShowAnew();
+        parts.Tell("this site has new keys, and the old ones were removed");
+        var asked = state.Others.Where(other => given.ContainsKey(other.Key)).ToList();
+        var told = await Task.WhenAll(asked.Select(other => TellSucceededAsync(other, own, authority)));
+        if (!told.Any(static one => one.Knows))
+            throw new JoinException(
+                "this site has new keys, but no other site has confirmed them. If its links stay down, "
+                    + $"run 'cheops invite {own.Site} --again' at another site and join here with that line. "
+                    + "Then repeat this command, which has not finished with the sealing key",
+                isFinal: false);
+        var unserved = state.Others.Except(asked.Where((_, at) => told[at].CanLink));
+        return [.. unserved.Select(other => other.Site).Order(StringComparer.Ordinal)];
     }
 
     private MemberState Linked() => kept.State is { } state && state.Others.Any() ? state : throw new JoinException(
@@ -132,10 +207,17 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
             ? entry
             : null;
 
-    /// <summary>Gives certificates to another site for the keys that it is going to have.</summary>
+    /// <summary>Responds to <see cref="MemberCalls.SuccessionPath"/>.</summary>
     public ReadOnlyMemory<byte>? HandleSuccession(string from, ReadOnlyMemory<byte> request)
     {
+        if (request.IsEmpty)
+        {
+            _turn.Release(from);
+            return ReadOnlyMemory<byte>.Empty;
+        }
+
         if (SuccessorOf(from, request) is not { } entry) return null;
+        if (_turn.Take(from) is { } holder) return new EntryWriter().Text(holder).Written;
         return kept.Authority.IssueFor(entry, parts.Time.GetUtcNow()).Write(new EntryWriter()).Written;
     }
 
@@ -155,6 +237,8 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
 
     private ReadOnlyMemory<byte> Accept(string from, SiteEntry entry, GivenCertificates? given)
     {
+        var news = Catalog.Empty.With(entry);
+        var endPromise = kept.Promise(state => state.Learn(news, parts.Mesh.Policy).With(given));
         _ = LearnSoonAsync();
         return ReadOnlyMemory<byte>.Empty;
 
@@ -164,13 +248,16 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
             await Task.Delay(parts.TimeFor(from, Bounds.MemberTickMs, roundTrips: 1), parts.Time);
             try
             {
-                talk.News.Learn(Catalog.Empty.With(entry));
+                talk.News.Learn(news);
                 if (given is not null) talk.Keep(given);
             }
             catch (IOException e)
             {
                 parts.Warn($"the new keys of {from} could not be saved: {e.Message}");
             }
+
+            endPromise();
+            _turn.Finish(from);
         }
     }
 }

@@ -31,7 +31,10 @@ internal static class MemberCalls
     /// <summary>Asks at which addresses the other site reaches this one.</summary>
     public const string ReachPath = "/reach";
 
-    /// <summary>Asks for certificates for the keys that this site is going to have.</summary>
+    /// <summary>
+    /// Asks for the <see cref="RenewalTurn"/>, and certificates for the keys that this site is going to have. While another site has the
+    /// turn, the response is its name. An empty request gives the turn back. Earlier releases know no turn.
+    /// </summary>
     public const string SuccessionPath = "/succession";
 
     /// <summary>Tells that it has these keys now.</summary>

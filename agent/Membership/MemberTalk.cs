@@ -119,6 +119,14 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
                     $"{other.Site} refuses this site's certificate ({e.Message}). Run 'cheops sites' there to see why. If {parts.Site} "
                     + $"was down for long, run 'cheops invite {parts.Site} --again' there and join here with that line");
         }
+        catch (LeafException e) when (e.Failure == LeafFailure.WrongSite && !kept.UpNow(state).Any())
+        {
+            if (_refused.TryAdd(other.Key, true))
+                parts.Warn(
+                    $"the address of {other.Site} shows another key. If {other.Site} has renewed its keys while {parts.Site} was down, "
+                    + $"run 'cheops invite {parts.Site} --again' there and join here with that line");
+            return false;
+        }
         catch (LeafException)
         {
             // It is not there, or its link comes just now.
@@ -213,7 +221,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     /// <summary>Keeps certificates with which a site is dialed.</summary>
     public void Keep(GivenCertificates given)
     {
-        kept.Note(one => one.Catalog.Of(given.By) is null ? one : one with { Certificates = one.Certificates.SetItem(given.By, given) });
+        kept.Note(one => one.With(given));
         kept.Wake();
     }
 
@@ -236,27 +244,18 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     /// <param name="asked">Who is asked.</param>
     /// <param name="entry">Who is to have them.</param>
     /// <param name="by">The key of the site that is to give them; null for the one that is asked.</param>
-    public Task<GivenCertificates?> CertificatesAsync(SiteEntry asked, SiteEntry entry, string? by = null)
+    public async Task<GivenCertificates?> CertificatesAsync(SiteEntry asked, SiteEntry entry, string? by = null)
     {
         // The other site may hear of a newcomer by this question first, and then needs its invitation.
         var invited = Catalog.Unjudged.With(kept.State?.DeedsAbout(entry.Key, DeedKind.Invited) ?? []);
         var question = new EntryWriter().Text(by ?? asked.Key).Bytes(entry.Written.Span);
         if (!invited.IsEmpty) invited.WriteDeeds(question);
-        return CertificatesAsync(asked, MemberCalls.CertificatesPath, question.Written, by ?? asked.Key);
-    }
-
-    /// <summary>Asks another site for certificates for the keys that this one is going to have; null when it gives none now.</summary>
-    public Task<GivenCertificates?> SucceedAsync(SiteEntry other, SiteEntry own) =>
-        CertificatesAsync(other, MemberCalls.SuccessionPath, own.Written, other.Key);
-
-    private async Task<GivenCertificates?> CertificatesAsync(SiteEntry asked, string path, ReadOnlyMemory<byte> question, string by)
-    {
         try
         {
-            var answer = await parts.CallAsync(asked.Site, path, question);
+            var answer = await parts.CallAsync(asked.Site, MemberCalls.CertificatesPath, question.Written);
             if (answer.Status != 200) return null;
             await Scheduling.Yield();
-            return ReadGiven(answer.Body, by);
+            return ReadGiven(answer.Body, by ?? asked.Key);
         }
         catch (IOException)
         {

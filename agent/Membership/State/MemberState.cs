@@ -197,6 +197,10 @@ internal sealed record MemberState
     /// <summary>With another entry of the site's own.</summary>
     public MemberState WithOwn(SiteEntry own) => this with { Own = own, Catalog = Catalog.With(own), Heard = Heard.With(own) };
 
+    /// <summary>With certificates to dial a site, if that is a member.</summary>
+    public MemberState With(GivenCertificates? given) =>
+        given is null || Catalog.Of(given.By) is null ? this : this with { Certificates = Certificates.SetItem(given.By, given) };
+
     /// <summary>With what another site knows, as far as a policy honours it.</summary>
     public MemberState Learn(Catalog news, SitePolicy policy) =>
         news.Since(Heard) is { IsEmpty: false } fresh ? Tidied(Honouring.Judge(this, fresh, policy)) : this;

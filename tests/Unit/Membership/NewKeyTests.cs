@@ -56,6 +56,98 @@ public sealed class NewKeyTests
     }
 
     [Fact]
+    public async Task A_neighbour_that_restarts_just_after_its_response_has_the_new_keys_and_their_certificates()
+    {
+        await using var sites = new FewMembers("Site1", "Site2");
+        sites.Of("Site2").HideFromOthers();
+        await sites.StartAsync();
+        await sites.PassAsync(TimeSpan.FromMinutes(1));
+        Assert.Empty(await sites["Site1"].RenewKeyAsync());
+        sites.Away.Add("Site1");
+        await sites.Of("Site2").RestartAsync();
+        var (key, two) = (sites["Site1"].State!.Own.Key, sites["Site2"].State!);
+        Assert.Equal(key, two.Other("Site1")!.Key);
+        Assert.True(two.Certificates[key].AreFor(two.Own));
+    }
+
+    [Fact]
+    public async Task Sites_that_renew_at_once_take_turns_and_end_with_certificates_of_each_others_new_keys()
+    {
+        string[] names = ["Site1", "Site2", "Site3", "Site4"];
+        await using var sites = new FewMembers(names);
+        await sites.StartAsync();
+        await sites.PassAsync(TimeSpan.FromSeconds(10));
+        var former = names.Select(name => sites[name].State!.Own.Key).ToList();
+
+        // Only links could make up for a certificate that a renewal has missed, and those need it.
+        foreach (var name in names) sites.Of(name).Loses = static path => path == MemberCalls.CertificatesPath;
+        var renewals = Task.WhenAll(names.Select(name => sites[name].RenewKeyAsync()));
+        await sites.UntilAsync("all have renewed", () => renewals.IsCompleted);
+        Assert.All(await renewals, Assert.Empty);
+        await sites.PassAsync(TimeSpan.FromSeconds(10));
+        foreach (var state in names.Select(name => sites[name].State!))
+        {
+            Assert.Empty(state.Catalog.Members.Select(static one => one.Key).Intersect(former));
+            Assert.All(state.Others.Where(state.Own.Dials), other => Assert.True(state.Certificates[other.Key].AreFor(state.Own)));
+        }
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_renewal_waits_out_the_turn_of_a_site_that_has_crashed_and_names_one_that_keeps_it(bool hasCrashed)
+    {
+        await using var sites = new FewMembers("Site1", "Site2", "Site3");
+        await sites.StartAsync();
+        var (former, next) = (sites["Site1"].State!.Own.Key, Successor(sites["Site3"].State!, "Site3").Written);
+        sites["Site2"].Renewal.HandleSuccession("Site3", next);
+        var renewal = sites["Site1"].RenewKeyAsync();
+        await sites.PassAsync(TimeSpan.FromSeconds(20));
+        Assert.Equal(former, sites["Site1"].State!.Own.Key);
+        while (!renewal.IsCompleted)
+        {
+            if (!hasCrashed) sites["Site2"].Renewal.HandleSuccession("Site3", next);
+            await sites.PassAsync(TimeSpan.FromSeconds(20));
+        }
+
+        if (hasCrashed) Assert.Empty(await renewal);
+        else Assert.Matches("Site3 is renewing", (await Assert.ThrowsAsync<JoinException>(() => renewal)).Message);
+        Assert.Equal(hasCrashed, former != sites["Site1"].State!.Own.Key);
+    }
+
+    [Theory]
+    [InlineData(3, "")]
+    [InlineData(60, "Site3")]
+    public async Task A_renewal_waits_a_while_for_a_neighbour_whose_link_has_just_dropped(int seconds, string unserved)
+    {
+        await using var sites = new FewMembers("Site1", "Site2", "Site3");
+        await sites.StartAsync();
+        sites.Of("Site3").Loses = static _ => true;
+        var renewal = sites["Site1"].RenewKeyAsync();
+        await sites.PassAsync(TimeSpan.FromSeconds(seconds));
+        sites.Of("Site3").Loses = static _ => false;
+        await sites.UntilAsync("it has renewed", () => renewal.IsCompleted);
+        Assert.Equal(unserved, string.Concat(await renewal));
+    }
+
+    [Fact]
+    public async Task A_member_joins_again_with_the_line_of_a_sites_new_keys_and_with_no_namesakes()
+    {
+        await using var sites = new FewMembers("Site1", "Site2", "Site3");
+        var (one, two) = (sites["Site1"].State!, sites["Site2"].State!);
+        var line = await sites["Site2"].InviteAsync("Site1", TimeSpan.FromHours(1), [], again: true);
+        JoinException? ObstacleOf(SiteEntry inviter) => Joining.Obstacle(one, null, line with { InviterKey = inviter.Key })
+            ?? Joining.OfOtherMesh(one, line with { InviterKey = inviter.Key }, inviter);
+
+        Assert.Null(ObstacleOf(two.Own));
+        Assert.Null(ObstacleOf(Successor(two, "Site2")));
+        Assert.NotNull(ObstacleOf(Known.Entry(0, "Site2")));
+        Assert.NotNull(ObstacleOf(Successor(sites["Site3"].State!, "Site2")));
+        one = one with { Distrust = Distrust.None.With([Invitation.MarkOf(two.Own.Key)], []) };
+        Assert.NotNull(ObstacleOf(Successor(two, "Site2")));
+    }
+
+    [Fact]
     public async Task A_site_that_is_cut_off_before_it_has_told_its_new_keys_comes_back_as_the_one_that_it_was()
     {
         await using var sites = new FewMembers("Site1", "Site2");
