@@ -89,10 +89,12 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
             if (!members.Contains(site))
                 throw new FleetException(
                     422, $"nothing was labelled: no invited site is called '{Printable.Line(site)}'{NearestName.Hint(site, [.. members])}");
-            changed[site] = labels.Of(site).TryChange(change, out var now) is { } mistake ? throw new FleetException(422, mistake) : now;
+            var before = labels.AreVoid(site) ? Labels.None : labels.Of(site);
+            changed[site] = before.TryChange(change, out var now) is { } mistake ? throw new FleetException(422, mistake) : now;
         }
 
-        labels.Sign(changed);
+        Labels.None.TryChange(change, out var named);
+        labels.Sign(changed, named);
         var texts = changed.ToDictionary(static one => one.Key, static one => one.Value.ToString());
         return new() { Sites = texts, NotHonouredBy = [.. trust.Dissenting] };
     }

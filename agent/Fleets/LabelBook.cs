@@ -42,12 +42,18 @@ internal sealed class LabelBook
     /// <summary>The same at all sites that know the same; 0 for no labels.</summary>
     public long Digest => Volatile.Read(ref _digest);
 
+    /// <summary>Told when another admin's labels replace some of this site's that it had not heard of.</summary>
+    public Action<string> RaiseIncident { get; init; } = static _ => { };
+
     public static int PartOf(Statement statement) => (int)((ulong)statement.Digest % Parts);
 
     public Labels Of(string site) => _all.GetValueOrDefault(site)?.Labels ?? Labels.None;
 
     /// <summary>Whether a site has its labels from a stolen or suspended site. They are about to be replaced or dropped.</summary>
     public bool AreVoid(string site) => _all.GetValueOrDefault(site) is { } labels && IsVoid(labels);
+
+    /// <summary>Whether a site may have had other labels than it has.</summary>
+    public bool MayHaveChanged(string site) => _all.GetValueOrDefault(site) is { Ancestors: not [] };
 
     /// <summary>The statements that some keys have signed or given, also those that are suspended.</summary>
     public IEnumerable<SiteLabels> From(Func<string, bool> isKey) =>
@@ -67,7 +73,7 @@ internal sealed class LabelBook
                 // An admin of an earlier release signs the labels of a removed site again, with the next number.
                 var number = Math.Max(now, one.Number + 2);
                 if ((one.IsFrom(isDistrusted) || !one.Suspended.IsEmpty) && isKept(one))
-                    replaced.Add(Make(one.Site, one.Labels.IsEmpty ? one.Suspended : one.Labels, number));
+                    replaced.Add(one.Next(one.Labels.IsEmpty ? one.Suspended : one.Labels, false, number, _trust.Key, _trust.Sign));
                 else if (one.RestsOn(isDistrusted))
                     replaced.Add(one.Suspend(number, _trust.Key, _trust.Sign));
             }
@@ -90,9 +96,11 @@ internal sealed class LabelBook
     }
 
     /// <summary>Gives sites new labels, all or none.</summary>
+    /// <param name="changes">All labels of each site.</param>
+    /// <param name="named">Those that a person has named, where the others are carried over; null for all.</param>
     /// <exception cref="FleetException">This site is no admin, or too many names have labels.</exception>
     /// <exception cref="IOException">They cannot be stored.</exception>
-    public void Sign(IReadOnlyDictionary<string, Labels> changes)
+    public void Sign(IReadOnlyDictionary<string, Labels> changes, Labels? named = null)
     {
         RequireAdmin();
         lock (_gate)
@@ -101,7 +109,9 @@ internal sealed class LabelBook
                 throw new FleetException(422, $"at most {NamesMax} names can have labels: give the new site the name of a removed site");
 
             var now = _time.GetUtcNow().ToUnixTimeSeconds();
-            Keep([.. changes.Select(one => Make(one.Key, one.Value, Math.Max(now, (_all.GetValueOrDefault(one.Key)?.Number ?? 0) + 1)))]);
+            Keep([.. changes.Select(one => _all.GetValueOrDefault(one.Key) is { } known
+                ? known.Next(one.Value, named?.Include(one.Value) == false, Math.Max(now, known.Number + 1), _trust.Key, _trust.Sign)
+                : SiteLabels.Make(one.Key, one.Value, now, _trust.Key, _trust.Sign))]);
         }
     }
 
@@ -127,6 +137,8 @@ internal sealed class LabelBook
             lock (_gate)
             {
                 if (!isAccepted || !Replaces(labels) || (!_all.ContainsKey(labels.Site) && _all.Count >= NamesMax)) continue;
+
+                TellIfLost(_all.GetValueOrDefault(labels.Site), labels);
 
                 // A site acts on its own labels. After a crash, older ones would have it leave a fleet, or begin in another wave.
                 if (labels.Site == _trust.Site) Keep([labels]);
@@ -189,7 +201,15 @@ internal sealed class LabelBook
     private bool Replaces(SiteLabels labels) =>
         _all.GetValueOrDefault(labels.Site) is not { } known || labels.Supersedes(known) || (IsVoid(known) && !IsVoid(labels));
 
-    private SiteLabels Make(string site, Labels labels, long number) => SiteLabels.Make(site, labels, number, _trust.Key, _trust.Sign);
+    // A site has one statement, so of two admins' concurrent changes one is lost. Only its signer can tell.
+    private void TellIfLost(SiteLabels? replaced, SiteLabels by)
+    {
+        if (replaced?.Statement.Signer != _trust.Key || by.Statement.Signer == _trust.Key || IsVoid(replaced) || !by.Overlooks(replaced))
+            return;
+        RaiseIncident(
+            $"{_trust.SignerOf(by.Statement)} has labelled {by.Site} without having heard this site's change. Its labels are "
+            + $"'{by.Labels}' instead of '{replaced.Labels}'. Run 'cheops sites label' again, and check which fleets it has got");
+    }
 
     private void Keep(List<SiteLabels> added)
     {

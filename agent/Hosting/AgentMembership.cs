@@ -66,7 +66,10 @@ internal sealed partial class AgentMembership : IDisposable
             LabelsOf = mesh.Node.LabelsOf,
         });
         Trust = new MemberTrust(settings().Site, Members, mesh.Node, named.IsUnproven);
-        Labels = new LabelBook(Trust, new SmallFiles(context.Data.Path), context.Time);
+        Labels = new LabelBook(Trust, new SmallFiles(context.Data.Path), context.Time)
+        {
+            RaiseIncident = summary => RaiseIncident!(summary),
+        };
         mesh.Node.Labelled = Labels.Of;
         if (settings().TakesHostName && context.Data.Read(HostName.FileName).Length == 0)
             context.Data.Keep(HostName.FileName, settings().Site + "\n");

@@ -1,5 +1,6 @@
 using Cheops.Agent.Fleets.State;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Tests.Unit.Fleets;
 
@@ -39,6 +40,9 @@ public sealed class FleetFormatTests
         Halt = Halt.Failures,
     }.Signed(Key, _ => new byte[64]);
 
+    private static readonly Statement EarlierLabels =
+        Statement.Make(StatementKind.Labels, new EntryWriter().Text("shop").Text("kind=shop").Number(1), Key, _ => new byte[64]);
+
     private static readonly List<byte[]> Parts = EditionFormat.Write(new([Item], [new(12, new(6, 13))], [new(6, 13)]));
 
     [Fact]
@@ -46,7 +50,7 @@ public sealed class FleetFormatTests
     {
         byte[][] all =
         [
-            SiteLabels.Make("shop", FleetWorld.Shops, 1, Key, _ => new byte[64]).Statement.Written.ToArray(),
+            EarlierLabels.Written.ToArray(),
             Head.Statement!.Written.ToArray(),
             new Report("till", new(3, 4), 9, Name, FollowState.Failed, "no") { Number = 1 }.Write(new EntryWriter()).Written.ToArray(),
             new Holding(Item, HoldingState.Failed) { Local = "l"u8.ToArray(), IsStale = true, Finding = "f" }.Write().ToArray(),
@@ -55,6 +59,19 @@ public sealed class FleetFormatTests
         ];
 
         Assert.Equal("791d795da554f595410484f0a11644cb", ObjectHash.Of([.. all.SelectMany(bytes => bytes)]).ToString());
+    }
+
+    [Fact]
+    public void Labels_begin_as_those_of_earlier_releases_do_which_name_no_ancestors()
+    {
+        var earlier = SiteLabels.Read(EarlierLabels)!;
+        var next = earlier.Next(Labels.Parse("kind=kiosk")!, carriesOver: true, 2, Key, _ => new byte[64]).Statement;
+        var reader = next.Open();
+
+        Assert.Equal(("kind=shop", null), ($"{earlier.Labels}", earlier.Ancestors));
+        Assert.Equal(("shop", "kind=kiosk", 2), (reader.Text(64), reader.Text(64), reader.Number()));
+        Assert.Equal([EarlierLabels.Digest], SiteLabels.Read(next)!.Ancestors!.Value.ToArray());
+        Assert.Equal("84ffd26d3ebc26bc5aea0fb4d9f099e0", ObjectHash.Of(next.Written.ToArray()).ToString());
     }
 
     [Fact]

@@ -20,6 +20,8 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
     private long _digest;
     private (int Disk, string Text) _ownLabels = (-1, "");
 
+    public List<string> LabelIncidents { get; } = [];
+
     public string Name => name;
 
     public bool IsAdmin => isAdmin;
@@ -147,7 +149,7 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
                 Trust = this,
                 Links = this,
                 Resources = Service,
-                Labels = world.SharedLabels ?? new(this, Files("data"), world.Simulator.Time),
+                Labels = world.SharedLabels ?? new(this, Files("data"), world.Simulator.Time) { RaiseIncident = site.LabelIncidents.Add },
                 Files = Files,
                 Time = world.Simulator.Time,
                 Random = world.Random.NextInt64,
