@@ -74,9 +74,9 @@ internal static class FleetCommands
             This site continues from the newest edition that it can get. It writes that edition into its own
             service, without the Jobs of hooks. No site goes back to an earlier edition.
 
-            An edition that was not stable stays halted until 'cheops fleets proceed' or the next write. Writes
-            that the edition lacks become conflicts at the admin sites that have them. The former author stops
-            when it learns of the new one.
+            An edition that was not stable stays halted until 'cheops fleets proceed' or the next write. After
+            a theft, no write ends the halt. Writes that the edition lacks become conflicts at the admin sites
+            that have them. The former author stops when it learns of the new one.
 
             A backup has no editions, so keep a second admin site. The exit code is 1 if this site's service
             refuses the edition.

@@ -82,7 +82,7 @@ internal static class RemoveSiteCommand
 
         await invocation.Error.WriteLineAsync(
             $"{invocation.Positionals[0]} stays a member at {names}, where CHEOPS_ADMINS lacks this site. "
-            + "Run the command there too, or at one of their admin sites");
+            + "Unless one of their admin sites has removed it already, run the command there too");
         return ExitCode.Failed;
     }
 

@@ -69,8 +69,9 @@ internal static class StolenSiteCommand
         var signed = rows.Length == 0
             ? $"No admission or label rests on {theft.Site} alone.\n"
             : $"Only {theft.Site} has vouched for these:\n{TextTable.Format(["SITE", "WHAT", "DETAIL", "RESULT"], rows)}";
-        return signed + string.Concat(theft.Fleets.Select(static name =>
-            $"This site takes the fleet {name}, and gets its resources. Review them, then run 'cheops fleets proceed {name}'.\n")) + "\n";
+        var taken = theft.Fleets.Select(static name =>
+            $"This site takes the fleet {name}, and halts it. Correct its resources here, then run 'cheops fleets proceed {name}'.\n");
+        return $"{signed}{string.Concat(taken)}\n";
     }
 
     private static string ResultOf(TheftResponse theft)

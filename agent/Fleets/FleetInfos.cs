@@ -73,7 +73,7 @@ internal static class FleetInfos
             $"too many sites of {NameOf(head.Wave)} have failed. Fix the cause with another write, or roll back. {Advice(head)}",
         Halt.Deletions => $"the edition deletes most of the fleet's resources. {Advice(head)}",
         Halt.Stolen =>
-            $"a stolen site has signed this edition. Review its resources at {head.Author}. Any write starts a new edition. {Advice(head)}",
+            $"a stolen site has written the fleet. Review and correct its resources at {head.Author}. {Advice(head)}",
         _ => $"{head.Author} has taken the fleet before the edition was stable. Any write starts a new edition. {Advice(head)}",
     };
 

@@ -22,9 +22,10 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
             .Distinct().Order(StringComparer.Ordinal),
     ];
 
-    // An admin has every fleet. A thief may also have labelled a box to get one.
+    // An admin has every fleet. A thief may also have labelled a box to get one. A site keeps the resources when it loses its labels.
     private IEnumerable<Fleet> KnownFleets => plan is null ? [] : parts.Fleets()?.Site.All.Where(fleet =>
         parts.Mesh.Policy.Honours(stolen, isProven: true) || fleet.Matches(stolen)
+        || (parts.Labels.MayHaveChanged(stolen) && parts.Labels.Of(stolen).IsEmpty)
         || plan.Unlinked.Any(one => fleet.Matches(one.Site)) || plan.SuspendedLabels.Any(one => one.Include(fleet.Head.Labels))) ?? [];
 
     /// <summary>The steps, each without its last full stop.</summary>
@@ -34,14 +35,17 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
         foreach (var step in plan is null ? [] : StepsOfMembers(plan.Review)) yield return step;
         yield return $"Rotate every secret that {stolen} knew: those in its resources, keys that sites share, its stand-ins' credentials, "
             + "and the tokens of users whose requests were sent to it. "
-            + (survey.Gaps.Length > 0 ? "First close the gaps: those sites may pass new secrets on" : "Then review the audit logs");
-        if (KnownFleets.Select(static one => one.Name).ToArray() is [_, ..] fleets)
-            yield return $"{stolen} could read these fleets: {string.Join(", ", fleets)}";
+            + (survey.Gaps.Length > 0 ? "First close the gaps: those sites may pass new secrets on"
+                : survey.Unconfirmed.Count > 0
+                    ? "First repeat this command until every site has confirmed: the others may pass new secrets on"
+                : "Then review the audit logs");
+        foreach (var step in StepsOfFleets()) yield return step;
         if (survey.Reports.Where(static one => one.Value.IsCut).Select(static one => one.Key).ToArray() is [_, ..] cut)
             yield return $"Only {TheftCalls.ResourcesMax} resources are listed of {Names(cut)}. 'cheops replicants' there has all";
         if (survey.Reports.Values.Any(static one => one.Resources.Length > 0))
             yield return $"For each replicant, run 'cheops replicants remove-site PATH {stolen} --keep-replica', and give it another site "
-                + "with 'add-site'. Then run 'cheops replicants check'";
+                + $"with 'add-site'. Then run 'cheops replicants check'. Review those of &~, which {stolen} can change through any "
+                + "site that has not heard of the theft";
         foreach (var setting in survey.Reports.SelectMany(one => one.Value.Settings.Select(name => new[] { name, one.Key }))
             .GroupBy(static pair => pair[0], static pair => pair[1]))
         {
@@ -55,6 +59,15 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
         }
     }
 
+    private IEnumerable<string> StepsOfFleets()
+    {
+        var known = KnownFleets.Select(static one => one.Name).ToArray();
+        if (known.Length > 0) yield return $"{stolen} could read these fleets: {string.Join(", ", known)}";
+        var others = parts.Fleets()?.Site.All.Select(static one => one.Name).Except(known).ToArray();
+        if (others is [_, ..] && parts.Labels.MayHaveChanged(stolen))
+            yield return $"{stolen} may have had other labels. With those it may have read: {string.Join(", ", others)}";
+    }
+
     private IEnumerable<string> StepsOfMembers(TheftReview review)
     {
         var state = parts.Members.State!;
@@ -63,7 +76,8 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
         if (unheard.Length > 0 && parts.Mesh.Policy.Honours(stolen, isProven: true))
             yield return $"{Names(unheard)} did not respond in time, so this site may lack the last labels and editions of {stolen}. "
                 + "Check the labels and the fleets' resources";
-        if (review.Removed.Select(static one => one.Site).Where(site => !state.Catalog.Called(site).Any()).ToArray() is [_, ..] removed)
+        var expelled = review.Removed.Where(one => !state.Distrust.IsStolen(one.Key) && !state.Catalog.Called(one.Site).Any());
+        if (expelled.Select(static one => one.Site).ToArray() is [_, ..] removed)
             yield return $"{stolen} has removed {Names(removed)}. Invite those again that should be members";
         var strangers = state.Strangers
             .Where(one => state.DeedsAbout(one.Key, DeedKind.Invited).Any(deed => plan.IsDistrusted(deed.Signer)));

@@ -45,7 +45,9 @@ internal sealed class TheftSurvey(TheftParts parts, TheftCalls calls)
             else if (isDone) Unconfirmed.Add(other.Name);
         }
 
-        NoteNonMembers(stolen, key.Length == 0 ? others.Select(static one => one.Name).Append(parts.Site) : []);
+        var mayHavePeers = others.Select(static one => one.Name)
+            .Where(site => dissenting.Contains(site) || Reports.GetValueOrDefault(site) is not { Unproven: [] });
+        NoteNonMembers(stolen, key.Length == 0 ? mayHavePeers.Append(parts.Site) : []);
 
         bool IsMember(SiteStatus site) => key.Length > 0 && parts.Members.State?.Other(site.Name) is not null && !IsSuspended(site);
     }
@@ -55,7 +57,7 @@ internal sealed class TheftSurvey(TheftParts parts, TheftCalls calls)
     {
         var peers = Reports.Values.SelectMany(static one => one.Unproven).Where(one => one != stolen);
         foreach (var site in peers.Concat(linkedWithoutProof))
-            NoteGap(site, $"links of CHEOPS_PEERS know no removal. Delete {stolen} from CHEOPS_PEERS there, and replace their CA");
+            NoteGap(site, $"links of CHEOPS_PEERS know no removal. If it lists {stolen} there, delete that, and replace their CA");
         foreach (var stranger in parts.Members.State?.Strangers.Where(IsOfOtherAdmin) ?? [])
             NoteGap(stranger.Site, "it was invited by a site that is no admin here. Run the command at one of its admin sites");
     }

@@ -12,6 +12,8 @@ internal static class Rollout
     /// <summary>The head of a new edition.</summary>
     public static Head Begin(Head head, EditionName edition, bool deletesMost, IReadOnlyList<WaveSite> sites, long nowUnixMs)
     {
+        // It still has the thief's resources, unless the write was their deletion.
+        if (head.Halt == Halt.Stolen) return head with { Newest = edition };
         head = head with { Newest = edition, Wave = 0, Halt = Halt.None };
         return deletesMost ? head with { Halt = Halt.Deletions } : Pass(head, sites, nowUnixMs);
     }

@@ -15,22 +15,23 @@ internal static class Disagreements
     {
         var (name, key) = (stranger.Site, stranger.Key[..8]);
         var deed = state.DeedsAbout(stranger.Key, DeedKind.Invited).FirstOrDefault();
+        var removal = $"To remove it, run 'cheops sites remove {name} --key {key}'";
         if (deed is not null && state.Distrust.Has(deed.Signer) && !state.Catalog.Called(name).Any())
             return $"not linked here: only {state.Heard.Of(deed.Signer)!.Site} has invited it, which is stolen or suspended. "
-                + "If it is a site of yours, invite it at an admin site";
+                + $"If it is a site of yours, invite it at an admin site. {removal}";
 
         if (deed?.SharedInvitation is { } id
             && state.Heard.Deeds.Any(one => state.Distrust.IsStolen(one.Key) && one.SharedInvitation == id))
-            return "not linked here: it has joined with a stolen site's invitation. If it is a site of yours, invite it by name";
+            return "not linked here: it has joined with a stolen site's invitation. "
+                + $"If it is a site of yours, invite it by name. {removal}";
 
         var why = deed is null ? "its invitation is unsigned, as those of version 0.1.0 are"
             : state.Catalog.Of(deed.Signer) is { } inviter ? $"it was invited by {inviter.Site}, whose invitations are not accepted"
             : $"it was invited by a non-member that calls itself {state.Heard.Of(deed.Signer)!.Site}";
         return state.Catalog.Called(name).Any()
-            ? $"another machine ({key}) has joined elsewhere as {name}, and is not linked here ({SettingOf(policy)}). "
-                + $"To remove it, run 'cheops sites remove {name} --key {key}'"
+            ? $"another machine ({key}) has joined elsewhere as {name}, and is not linked here ({SettingOf(policy)}). {removal}"
             : $"not linked here: {why} ({SettingOf(policy)}). To link it, add its inviter to CHEOPS_ADMINS and reload, or invite it at "
-                + $"an admin site. To remove it, run 'cheops sites remove {name} --key {key}'";
+                + $"an admin site. {removal}";
     }
 
     /// <summary>Why another site does not link with this one, which it has heard of.</summary>

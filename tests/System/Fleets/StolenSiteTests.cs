@@ -56,7 +56,9 @@ public sealed class StolenSiteTests : Chain
         var told = await RunAsync(Office, "sites", "remove", "spare", "--stolen");
         const string Parts = "(?s)takes the fleet till.*office & spare +removed.*Not confirmed yet: shop-1.*ledger.*vault.*CHEOPS_ADMINS";
         Assert.True(Regex.IsMatch(told, Parts), $"{told}\n{Logs()}");
+        Assert.Contains("First repeat this command until every site has confirmed", told, StringComparison.Ordinal);
         await ExpectAsync(200, Office, "PATCH", Vault, Till, """{"key":"new"}""");
+        await RunAsync(Office, "fleets", "proceed", "till");
 
         // The thief is back, and so is a shop that has heard nothing.
         await Task.WhenAll(sleeper.StartAsync(), spare.StartAsync());
@@ -115,6 +117,19 @@ public sealed class StolenSiteTests : Chain
     }
 
     [Fact]
+    public async Task AStolenShopThatHasLostItsLabelStillKnowsItsFleet()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        await ExpectAsync(201, Office, "POST", "/v1/items", "fleet(till, kind=shop)", """{"name":"vault","key":"old"}""");
+        await UntilAsync("the shop has the secret", () => At(shop)[Vault, "key"] == "old");
+        string[] dryRun = ["sites", "remove", "shop-1", "--stolen", "--dry-run"];
+        await RunAsync(Office, "sites", "label", "shop-1", "kind=kiosk");
+        Assert.Contains("With those it may have read: till", await RunAsync(Office, dryRun), StringComparison.Ordinal);
+        await RunAsync(Office, "sites", "label", "shop-1", "kind=");
+        Assert.Matches($"(?s){Vault}.*could read these fleets: till", await RunAsync(Office, dryRun));
+    }
+
+    [Fact]
     public async Task ANeighbourThatHangsIsNamedSinceItMayHaveTheLastEdition()
     {
         await InvitedAsync(Office, NewSite("spare"));
@@ -150,6 +165,6 @@ public sealed class StolenSiteTests : Chain
         await using var mesh = await Mesh.StartAsync(3, site => site.Services.Add(new("shop", At(Office).Url, 18080)));
         var ran = await mesh[1].CheopsAsync("sites", "remove", "Site3", "--stolen");
         ran.Failed(1, "not shut out at Site1, Site2");
-        Assert.Contains("Delete Site3 from CHEOPS_PEERS", ran.Output, StringComparison.Ordinal);
+        Assert.Contains("If it lists Site3 there, delete that", ran.Output, StringComparison.Ordinal);
     }
 }

@@ -76,6 +76,34 @@ public sealed class FleetTheftTests
         Assert.Equal("kind=shop", $"{_kiosk.Labels.Of("kiosk")}");
     });
 
+    [Theory]
+    [InlineData("wave=1", "")]
+    [InlineData("kind=shop,wave=1", "kind=shop,wave=1")]
+    public void A_label_that_another_admin_has_only_carried_over_is_still_the_thiefs(string named, string left) => Run(1, async () =>
+    {
+        Label(_spare, _kiosk, FleetWorld.Shops);
+        await _world.RunAsync(10);
+        _office.Labels.Sign(new Dictionary<string, Labels> { ["kiosk"] = Labels.Parse("kind=shop,wave=1")! }, Labels.Parse(named));
+        await ShutOutAsync();
+        Assert.Equal(left, $"{_office.Labels.Of("kiosk")}");
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_admin_whose_labels_another_has_replaced_unheard_raises_an_incident(bool isCut) => Run(1, async () =>
+    {
+        _spare.IsCut = isCut;
+        Label(_office, _shops[0], Labels.None);
+        await _world.RunAsync(10);
+        Label(_spare, _shops[0], Labels.Parse("kind=shop,region=north")!);
+        Label(_spare, _shops[0], Labels.Parse("kind=shop,region=south")!);
+        _spare.IsCut = false;
+        await _world.RunAsync(20);
+        Assert.Equal("kind=shop,region=south", $"{_office.Labels.Of("shop-1")}");
+        Assert.Equal((isCut ? 1 : 0, 0), (_office.LabelIncidents.Count, _spare.LabelIncidents.Count));
+    });
+
     [Fact]
     public void A_site_that_has_not_heard_of_the_theft_gets_no_edition_to_pass_on() => Run(1, async () =>
     {
@@ -101,9 +129,13 @@ public sealed class FleetTheftTests
         await _world.RunAsync(60);
         Assert.Equal(("office", Halt.Stolen, "good first"), (_shops[1].Fleet!.Head.Author, _office.Fleet.Head.Halt, ValueAt(_shops[1])));
 
+        // The next edition has all the thief's other resources too.
+        await WriteAsync(_office, "good rotated");
+        Assert.Equal((Halt.Stolen, "good first"), (_office.Fleet.Head.Halt, ValueAt(_shops[1])));
+
         await _office.Commands.ProceedAsync(_office.Fleet);
         await _world.RunAsync(20);
-        Assert.Equal("good for the thief", ValueAt(_shops[1]));
+        Assert.Equal("good rotated", ValueAt(_shops[1]));
     });
 
     [Fact]
@@ -214,6 +246,7 @@ public sealed class FleetTheftTests
         _office.Labels.Sign(_shops.ToDictionary(static shop => shop.Name, static _ => FleetWorld.Shops));
         foreach (var site in honest) site.IsCut = false;
         await WriteAsync(_office, "good rotated");
+        if (_office.Fleet!.Head.Halt == Halt.Stolen) await _office.Commands.ProceedAsync(_office.Fleet);
         foreach (var site in honest.Skip(1).OrderBy(_ => _world.Random.Next()).ToArray())
         {
             await _world.RunAsync(_world.Random.Next(10));
