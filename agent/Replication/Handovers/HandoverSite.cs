@@ -46,6 +46,7 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
             state = SourceOf(handover).StateOf(handover);
             if (WhyUnsettled(handover, group) is { } reason) return new(open.Phase, false, reason);
             if (state is null) return new(open.Phase, false, $"{_site} has not executed all changes of the replicant yet");
+            if (binds) KeepSkips(group, record);
         }
 
         // The driver binds itself last.
@@ -108,6 +109,13 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
         if (!_gate.Advance(open, phase)) return false;
         await groups.CheckpointAsync();
         return true;
+    }
+
+    // The new group gets the values without their history, and an automatic repair would then bring those that a site has refused.
+    private void KeepSkips(ISiteGroup group, ReplicantRecord record)
+    {
+        foreach (var site in group.Sites.Where(site => group.HasValueSkippedAt(record.Key, site)))
+            parts.Index.Skipped.Add(record, site, shares: "");
     }
 
     private IGroupAdministration SourceOf(Handover handover) => groups.ProtocolOf(handover.Record.Operator).Administration;

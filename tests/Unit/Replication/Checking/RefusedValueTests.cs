@@ -68,6 +68,16 @@ public sealed class RefusedValueTests : CheckedShops
         Assert.Equal(isReplaced ? "1 1 1" : "0 0 0", Prices());
     }
 
+    [Fact]
+    public async Task A_skip_of_a_merged_value_outlasts_a_handover()
+    {
+        await DecideAsync(await RefusePriceAsync("&~", Lasting), "skip");
+        await SucceedsAsync(CommandAsync($"{Uri.EscapeDataString(Tea)}/mode", "operator=%26"));
+        At("Site2").Items.Clear();
+        await LetRepairAsync();
+        Assert.Equal("0 - 0", Prices());
+    }
+
     private async Task<string> RefusePriceAsync(string by, int forMs)
     {
         Sites["Site2"].Drift = DriftMode.Repair;
