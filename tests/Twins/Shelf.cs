@@ -20,6 +20,9 @@ public class Shelf(TimeProvider time, int firstNumber)
     /// <summary>The status of a read of what is not there.</summary>
     public int MissingStatus { get; set; } = 404;
 
+    /// <summary>What stands before the number in an order's id; null where the id is a number.</summary>
+    public string? IdPrefix { get; set; }
+
     public int PriceMax { get; set; } = int.MaxValue;
 
     /// <summary>The price of a resource that is created without one; null for none.</summary>
@@ -76,6 +79,8 @@ public class Shelf(TimeProvider time, int firstNumber)
         $"{path}/".StartsWith(deleted + "/", StringComparison.Ordinal)
         || deleted == $"/v1/orders/{thing["order"]}" || deleted == $"/v1/items/{thing["item"]}";
 
+    private JsonNode NextId() => Interlocked.Increment(ref _number) is var number && IdPrefix is null ? number : $"{IdPrefix}{number}";
+
     private (int, JsonNode?) Do(string method, string path, JsonObject? body)
     {
         if (method == "DELETE" && body is not null) return (400, null);
@@ -83,7 +88,7 @@ public class Shelf(TimeProvider time, int firstNumber)
             return (400, new JsonObject { ["message"] = "the code is in use" });
         if (method == "POST")
         {
-            body!["id"] = body["name"]?.DeepClone() ?? Interlocked.Increment(ref _number);
+            body!["id"] = body["name"]?.DeepClone() ?? NextId();
             body["created_at"] = HasTimes ? time.GetUtcNow().ToString("O") : null;
             if (Padding > 0) body["padding"] = new string('x', Padding);
             if (DefaultPrice is { } price) body["price"] ??= price;

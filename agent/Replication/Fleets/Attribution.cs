@@ -19,6 +19,7 @@ internal sealed class Attribution
     private readonly AttributedContent? _held;
     private readonly ulong _writer;
     private readonly Dictionary<string, ulong> _usersOfLists = new(StringComparer.Ordinal);
+    private ILookup<string, ulong>? _goneValues;
 
     private Attribution(Actor user, AttributedContent before, ContentFields now, NamedFields named, AttributedContent? held)
     {
@@ -80,11 +81,24 @@ internal sealed class Attribution
         if (UsersInHeld(field) is not 0 and var earlier) return new(earlier);
         var lists = FieldPointer.ListsAbove(field.Path).Where(list => KeyOf(_was, list) != KeyOf(_now, list));
         if (field is { Kind: FieldKind.Leaf, Content: ['[', ..] } && !FieldPointer.IsPart(field.Path)) lists = lists.Append(field.Path);
-        var users = lists.Aggregate(_writer, (all, list) => all | UsersWithin(list, before));
+        var users = lists.Aggregate(_writer, (all, list) => all | UsersWithin(list, before)) | UsersBeforeRenaming(field, before);
 
         var isFilled = users == _writer && _named.IsPlain && !_named.Mentions(field.Path) && !_was.All.Has(field.Path)
             && !_claims.ContainsKey(field.Path);
         return new(users, isFilled ? ClaimKind.Filled : ClaimKind.Written);
+    }
+
+    // An element that has got another name has other paths, and the same values.
+    private ulong UsersBeforeRenaming(Field field, Writers before)
+    {
+        if (field.Kind != FieldKind.Leaf || !FieldPointer.IsInElement(field.Path) || _was.All.Has(field.Path)) return 0;
+        _goneValues ??= _was.All.All
+            .Where(one => FieldPointer.IsInElement(one.Path) && !_now.All.Has(one.Path)
+                && before.Claims.GetValueOrDefault(one.Path).Kind != ClaimKind.Filled)
+            .ToLookup(ValueOf, before.Of);
+        return _goneValues[ValueOf(field)].Aggregate(0UL, static (all, users) => all | users);
+
+        static string ValueOf(Field one) => $"{FieldPointer.LastSegment(one.Path)}/{one.Content}";
     }
 
     // The write has only left what the author's service had from an earlier edition.

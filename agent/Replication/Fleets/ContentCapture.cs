@@ -55,10 +55,11 @@ internal sealed class ContentCapture(
         var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
 
         // Nothing shows that this user may write the resource, and followers would act as that user.
-        Writers? writers = null;
+        var (writers, warning) = ((Writers?)null, "");
         if (isInDoubt && before is not null && content with { Actor = before.Actor } is var kept && IsSame(kind, record, before, kept))
             (content, writers) = (kept, Writers.In(before));
-        content = WithWriters(content, writers ??= await book.AfterAsync(author, write, content, isMade ? null : known));
+        if (writers is null) (writers, warning) = await book.AfterAsync(author, write, content, isMade ? null : known);
+        content = WithWriters(content, writers);
         var needs = NeedsOf(write.Profile, content.Create);
         foreach (var container in needs.Where(static need => need.Reference is null))
             await BringAsync(author, write, content.Actor, container.Key, container.Kind);
@@ -77,7 +78,7 @@ internal sealed class ContentCapture(
         var expires = RequestMarks.AnyIn(kind, kind.ExpiresIf, body);
         author.Write(new(isMade ? DraftChangeKind.Create : DraftChangeKind.Update, entry) { Release = role.State },
             (replica with { Actor = content.Actor, Expires = expires }).Encode());
-        return known?.Content == hash ? Unchanged(write, kind) : new(StepState.Done, book.WarningOf(author, writers));
+        return known?.Content == hash ? Unchanged(write, kind) : new(StepState.Done, warning);
 
         long NameOf(Need need) => Entry.NameOf(records.AddressOf(need.Key));
     }

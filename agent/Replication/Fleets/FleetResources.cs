@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
@@ -390,6 +391,12 @@ internal sealed class FleetResources(
         return new(begun.Entry.Is(EntryMarks.Brought) ? StepState.Shared : StepState.Done) { Local = replica.Encode() };
     }
 
+    // An id such as n2 passes for a name, although each site's service counts its own.
+    private bool HasOnlyIdOf(FleetContent copy, string localId, ContentRead read) =>
+        context.Decode(copy.Create) is { Method: "POST", ResourceProfile: { IdChosenBy: IdChooser.Service } kind } create
+        && localId == create.Replicant.MetaId && NaturalKey.Of(kind, read.Reply.Response!.Body.Span) is { } own
+        && instance.Ids.NaturalKeyOf(create)?.Key.IsIn(own) == false;
+
     private Task<StepResult?> AdoptAnyAsync(Head head, Holding begun, FleetContent copy, bool overwrites) =>
         adoption.TryAsync(
             head.Name, CreateOf(copy, begun), RepairOf(copy), (id, replaces) => AdoptAsync(head, begun, copy, id, replaces), overwrites);
@@ -403,6 +410,14 @@ internal sealed class FleetResources(
         // The kind may come with a definition that is not served yet. The create waits for that.
         if (read.IsGone || read.Reply.Kind == ReplyKind.Unreachable) return null;
         if (WhyUnread(repair, record, read) is { } unread) return unread;
+
+        if (HasOnlyIdOf(copy, localId, read))
+        {
+            return new(
+                StepState.Failed,
+                $"the service at {context.Site} has given the id {localId} to a resource with another natural key, which no repair "
+                    + "overwrites. A fleet needs ids that are numbers or UUIDs, or that clients choose");
+        }
 
         var fields = _repairer.DifferencesOf(repair, record, read.Content!);
         if (repair.ResourceProfile!.IsContainer && (begun.Entry.Is(EntryMarks.Brought) || !fields.IsEmpty)) return new(StepState.Shared);

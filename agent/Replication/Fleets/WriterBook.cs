@@ -5,15 +5,19 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>Keeps the <see cref="Writers"/> of the draft's resources at the author.</summary>
-internal sealed class WriterBook(ReplicationContext context, BlobStore blobs)
+internal sealed class WriterBook(ReplicationContext context, BlobStore blobs, BroadWrites broad)
 {
+    private const int NamedFieldsMax = 3;
+
     /// <exception cref="FleetException">The resource has too many users for the write's.</exception>
     public static void RequireRoom(Author author, string address, DecodedOperation write)
     {
@@ -26,28 +30,46 @@ internal sealed class WriterBook(ReplicationContext context, BlobStore blobs)
                 + $"changed. PUT the whole resource first, for example as {Actor.NamesOf([content.Actor])}");
     }
 
-    /// <summary>The writers of a resource that a write has left.</summary>
+    /// <summary>The writers of a resource that a write has left, and what its client is told of them; empty for nothing.</summary>
     /// <param name="author">The author.</param>
     /// <param name="write">The write.</param>
     /// <param name="content">The resource, with the write's user.</param>
     /// <param name="known">Its entry before the write; null for a new resource.</param>
-    public async Task<Writers> AfterAsync(Author author, DecodedOperation write, FleetContent content, Entry? known)
+    public async Task<(Writers Writers, string Warning)> AfterAsync(
+        Author author, DecodedOperation write, FleetContent content, Entry? known)
     {
         // Nobody has written a container that was only brought along.
         var kind = context.ResourceOf(content.Create)!;
         var before = known is null || known.Is(EntryMarks.Brought) ? null : Attributed(author, kind, known);
         if (ContentFields.Of(kind, content) is not { } now || before is { Fields: null })
-            return Attribution.OfFile(content.Actor, isWhole: write.Method != "PATCH", before?.Writers);
+        {
+            var ofFile = Attribution.OfFile(content.Actor, isWhole: write.Method != "PATCH", before?.Writers);
+            return (ofFile, WarningOf(author, ofFile));
+        }
 
         var form = new RequestForm(write.Profile, DocumentShape.Of(kind), write, await BodyOfAsync(write));
         var named = new NamedFields(form, new(ResourceContent.Decode(content.Repair.Body.Span)!.Item, now.All));
         var held = known is null ? null : author.Fleet.Holdings.At(known.Address)?.Entry;
-        return Attribution.After(
+        var writers = Attribution.After(
             content.Actor, named, now, before, held is null || held.Content == known!.Content ? null : Attributed(author, kind, held));
+        string[] warnings = [WarningOf(author, writers), before is null ? "" : WarningOfUnnamed(write, named, before.Fields!, now)];
+        return (writers, string.Join(". ", warnings.Where(static one => one.Length > 0)));
     }
 
-    /// <summary>What a client is told of the sites that cannot keep a resource's users apart; empty for nothing.</summary>
-    public string WarningOf(Author author, Writers writers)
+    // Nothing tells a value that a write by filter has left from one that the service has derived from this request.
+    private string WarningOfUnnamed(DecodedOperation write, NamedFields named, ContentFields was, ContentFields now)
+    {
+        if (named.IsWhole || broad.CauseOf(write.Replicant) is not { Length: > 0 } cause) return "";
+        var fields = now.All.All
+            .Where(field => field.Kind == FieldKind.Leaf && now.Updates(field.Path) && was.All.Has(field.Path)
+                && now.IsChangedSince(was, field) && !named.Has(field.Path) && !named.Mentions(field.Path))
+            .Take(NamedFieldsMax).Select(static field => FieldPointer.Display(field.Path)).ToList();
+        return fields is [] || !named.IsPlain ? ""
+            : $"the fleet also gets a change of {string.Join(", ", fields)} as this request's, which {cause} may have made";
+    }
+
+    // Some sites may not keep a resource's users apart.
+    private string WarningOf(Author author, Writers writers)
     {
         if (writers.Users.Length == 1) return "";
         var earlier = context.Mesh.Sites

@@ -18,6 +18,8 @@ internal sealed class WriterTrials(ReplicationContext context, LocalInstance ins
 {
     private const string Json = "application/json", JsonSteps = "application/json-patch+json";
 
+    private static StepResult NoDryRun => new(StepState.Waiting, "the service does not respond to a dry run");
+
     /// <summary>Tries a user of a new replica. Null unless the user is refused; done when the trial may have created it.</summary>
     /// <param name="create">The create, as that user's.</param>
     /// <param name="repair">The repair, likewise.</param>
@@ -29,6 +31,7 @@ internal sealed class WriterTrials(ReplicationContext context, LocalInstance ins
     {
         var tried = await dryRuns.RunAsync(create, asSent: false);
         if (tried is { Status: < 300 }) return null;
+        if (tried is null ? await dryRuns.IsOfferedAsync(create) != false : ServiceStatus.IsBusy(tried.Status)) return NoDryRun;
         if (dryRuns.RefusalIn(create, tried) is { } refusal && await IsAboutValuesAsync(create, refusal.Status))
             return Refusal(refusal.Status);
 
@@ -44,9 +47,13 @@ internal sealed class WriterTrials(ReplicationContext context, LocalInstance ins
         var path = instance.Ids.LocalPathOf(absent.Key, absent.Key.ItemPath());
         var patch = instance.Ids.ToLocal(repair, JsonTree.BytesOf(values)).ToArray();
         var reply = await sender.PatchAsync(repair, path, patch, context.Closing);
+
+        // Such a status counts as no refusal of the user only if it lasts.
+        if (reply.Response is { Status: 400 or 409 or 422 }) reply = await sender.PatchAsync(repair, path, patch, context.Closing);
         return reply.Response?.Status switch
         {
             < 300 => StepResult.Done,
+            500 when readStatus != 500 => new(StepState.Waiting, reply.Describe()),
 
             // A role may allow one of the two methods only.
             403 when await dryRuns.RunAsync(As("PUT", Json, repair, create.Body), asSent: false) is { Status: 404 } => null,
@@ -69,10 +76,10 @@ internal sealed class WriterTrials(ReplicationContext context, LocalInstance ins
         DecodedOperation repair, ReplicantRecord record, JsonObject present, JsonObject wanted, TrialProof proof)
     {
         var change = JsonTree.BytesOf(MergePatch.Of(DocumentDiff.Exact.Between(present, wanted)));
-        if (As("PATCH", MergePatch.MediaType, repair, change) is var patch && await dryRuns.IsOfferedAsync(patch))
+        if (As("PATCH", MergePatch.MediaType, repair, change) is var patch && await dryRuns.IsOfferedAsync(patch) != false)
         {
             return await dryRuns.RunAsync(patch, asSent: false) is not { Status: var status } || ServiceStatus.IsBusy(status)
-                ? new(StepState.Waiting, "the service does not respond to a dry run")
+                ? NoDryRun
                 : status < 300 ? null : Refusal(status);
         }
 

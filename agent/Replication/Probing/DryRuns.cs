@@ -24,8 +24,8 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
         return (await support).Supports(operation.Method, instance.Ids.LocalPath(operation));
     }
 
-    /// <summary>Whether the service is known in time to have a dry run for a request.</summary>
-    public async Task<bool> IsOfferedAsync(DecodedOperation operation)
+    /// <summary>Whether the service has a dry run for a request; null when that is not known in time.</summary>
+    public async Task<bool?> IsOfferedAsync(DecodedOperation operation)
     {
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         try
@@ -34,7 +34,7 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            return false;
+            return null;
         }
     }
 

@@ -25,7 +25,8 @@ internal sealed class LookUpNeeds(string site, WriteNeeds ofWrite, DryRuns dryRu
         needs.RemoveAll(required.Contains);
 
         // A dry run at each site shows what the service requires, unless the site does not know the kind at all.
-        var isTried = required.Count > 0 && write.Operation.Kind == OperationKind.Create && await dryRuns.IsOfferedAsync(write.Operation);
+        var isTried = required.Count > 0 && write.Operation.Kind == OperationKind.Create
+            && await dryRuns.IsOfferedAsync(write.Operation) == true;
         var asked = required.FindAll(need => !isTried || need.Kind.Defines.Length > 0);
         var lookups = new NeedLookups(site, write, sites, ofWrite, finder);
         write.Needs = lookups;

@@ -102,7 +102,7 @@ internal sealed class WriteNeeds(
     private async Task<BufferedResponse?> RequireDryRunAsync(DecodedOperation operation)
     {
         var response = await dryRuns.RunAsync(operation, asSent: true, Bounds.SlowProbeTimeMaxMs);
-        var hasFailed = response is null ? await dryRuns.IsOfferedAsync(operation) : ServiceStatus.IsBusy(response.Status);
+        var hasFailed = response is null ? await dryRuns.IsOfferedAsync(operation) == true : ServiceStatus.IsBusy(response.Status);
         if (!hasFailed) return response;
 
         var reason = response is null ? "no complete response" : $"the service responded with {response.Status}";

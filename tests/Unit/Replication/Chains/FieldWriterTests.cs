@@ -52,6 +52,38 @@ public sealed class FieldWriterTests : StaffedChain
         Assert.Equal([$"{Shop} admin price"], Changed);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_value_stays_its_users_when_another_renames_its_element(bool hasDryRuns)
+    {
+        await OpenAsync(hasDryRuns, "{'name':'tea','sizes':[{'name':'small','price':5}]}");
+        await AsAsync(Dev, "PATCH", "[{'op':'replace','path':'/sizes/0/price','value':77}]", type: Steps);
+        await AsAsync(Admin, "PATCH", "[{'op':'replace','path':'/sizes/0/name','value':'tiny'}]", type: Steps);
+        Assert.StartsWith("failed", await SettledAsync(), StringComparison.Ordinal);
+        Assert.DoesNotContain("77", TeaAt(Shop, "sizes"), StringComparison.Ordinal);
+
+        Refusal = static _ => null;
+        await RolledOutAsync();
+        Assert.Equal("[{'name':'tiny','price':77}]", TeaAt(Shop, "sizes"));
+    }
+
+    [Fact]
+    public async Task A_client_is_warned_when_its_write_takes_along_what_a_write_by_filter_has_changed()
+    {
+        await OpenAsync();
+        var serve = Sites[Office].Services["shop"];
+        Sites[Office].Services["shop"] = asked =>
+        {
+            if (!asked.FirstLine.Contains("/reprice", StringComparison.Ordinal)) return serve(asked);
+            At(Office).Things[Tea]["price"] = 77;
+            return Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(200, "{}"));
+        };
+        await ExpectAsync(200, Office, "POST", "/reprice", null, "{'by':77}");
+        Assert.Contains("a change of price as this request's", await AsAsync(Admin, "PATCH", "{'shelf':'b'}"), StringComparison.Ordinal);
+        Assert.DoesNotContain("a change of", await AsAsync(Admin, "PATCH", "{'shelf':'c'}"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_write_in_doubt_that_no_read_shows_names_nothing()
     {

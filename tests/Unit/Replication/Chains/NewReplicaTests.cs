@@ -68,6 +68,24 @@ public sealed class NewReplicaTests : StaffedChain
         Assert.StartsWith(NotMade + "the service responded with 403", await OpenOtherAsync(), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(500, true)]
+    [InlineData(500, false)]
+    [InlineData(400, false)]
+    [InlineData(409, false)]
+    [InlineData(422, false)]
+    public async Task A_trial_that_fails_once_lets_no_user_pass(int status, bool hasDryRuns)
+    {
+        await OpenAsync(hasDryRuns);
+        await AsAsync(Dev, "PATCH", "{'price':0}");
+        await SettledAsync();
+        var trials = 0;
+        LooksUpFirst = hasDryRuns;
+        Refusal = write => write.User != Dev || (int?)write.After["price"] != 0 ? null
+            : write.Before is null && trials++ == 0 ? status : 403;
+        Assert.StartsWith(NotMade + "the service responded with 403", await OpenOtherAsync(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_last_writer_who_may_not_even_read_is_tried_too()
     {
@@ -117,6 +135,16 @@ public sealed class NewReplicaTests : StaffedChain
     }
 
     [Fact]
+    public async Task No_dry_run_shows_a_rule_on_values_for_a_user_who_may_not_create()
+    {
+        await OpenAsync(hasDryRuns: true);
+        LooksUpFirst = true;
+        Refusal = static write => write.User == Dev && (write.Method == "POST" || (int?)write.After["price"] == 0) ? 403 : null;
+        await AsAsync(Dev, "PATCH", "{'price':0}");
+        Assert.Equal("ready", await OpenOtherAsync());
+    }
+
+    [Fact]
     public async Task With_dry_runs_a_user_who_may_only_put_is_accepted()
     {
         await OpenAsync(hasDryRuns: true);
@@ -134,6 +162,16 @@ public sealed class NewReplicaTests : StaffedChain
         await AsAsync(Dev, "PATCH", "{'price':0}");
         await AsAsync(Admin, "PATCH", "{'shelf':'b'}");
         Assert.StartsWith(NotMade + "the service responded with 401", await OpenOtherAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_service_that_rejects_the_method_first_shows_no_refusal()
+    {
+        await OpenAsync();
+        Refusal = static write => write.Method == "PATCH" ? 405 : write.User == Dev ? 403 : null;
+        await AsAsync(Dev, "PATCH", "{'price':0}");
+        await AsAsync(Admin, "PATCH", "{'shelf':'b'}");
+        Assert.Equal("ready", await OpenOtherAsync());
     }
 
     [Fact]

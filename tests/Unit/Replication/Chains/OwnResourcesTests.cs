@@ -31,6 +31,20 @@ public sealed class OwnResourcesTests : SimulatedChain
     }
 
     [Fact]
+    public async Task No_repair_overwrites_a_resource_that_only_has_the_same_counted_name()
+    {
+        await StartAsync("'orders':{'collection':'/v1/orders','id':'id','naturalKey':['key']}");
+        MakeShops(Shop);
+        At(Office).IdPrefix = At(Shop).IdPrefix = "n";
+        At(Shop).Restore(lastNumber: 0);
+        await ExpectAsync(201, Shop, "POST", Orders, null, "{'key':'own'}");
+        await WriteAsync(201, "POST", Orders, "{'key':'tea'}");
+        await UntilFleetAsync(Shop, "it fails", static fleet => fleet.Here?.Detail.Contains("id n1", StringComparison.Ordinal) == true);
+        await Sites.WithTimeAsync(Sites[Shop].Replication!.Fleets.Commands.RepairHereAsync(""));
+        Assert.Equal(["own"], ValuesAt(Shop, "key"));
+    }
+
+    [Fact]
     public async Task Without_a_natural_key_equal_resources_are_adopted_and_doubts_are_an_incident()
     {
         await StartAsync();
