@@ -54,7 +54,9 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
 
         foreach (var (site, report) in survey.Reports)
         {
-            foreach (var fleet in report.Fleets.Except(taken))
+            // After a take, a site reports the stolen head until it hears the new one.
+            var followed = parts.Fleets()?.Site.All.Where(one => !one.IsStolen && one.Matches(site)).Select(static one => one.Name) ?? [];
+            foreach (var fleet in report.Fleets.Except(taken).Except(followed))
                 yield return $"{site} has a fleet {fleet} from {stolen}, and follows it no further. Review or delete its resources there";
         }
     }
