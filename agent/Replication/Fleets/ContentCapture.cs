@@ -53,11 +53,8 @@ internal sealed class ContentCapture(
         var known = author.Draft.Find(address);
         var before = known is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(known.Content));
         var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
-
-        // Nothing shows that this user may write the resource, and followers would act as that user.
         var (writers, warning) = ((Writers?)null, "");
-        if (isInDoubt && before is not null && content with { Actor = before.Actor } is var kept && IsSame(kind, record, before, kept))
-            (content, writers) = (kept, Writers.In(before));
+        if (isInDoubt && IfUnchanged(kind, record, before, content) is { } kept) (content, writers) = (kept, Writers.In(before!));
         if (writers is null) (writers, warning) = await book.AfterAsync(author, write, content, isMade ? null : known);
         content = WithWriters(content, writers);
         var needs = NeedsOf(write.Profile, content.Create);
@@ -243,6 +240,10 @@ internal sealed class ContentCapture(
 
     private static Operation Bare(DecodedOperation request) =>
         request.AsRecorded() with { Headers = HeaderLines.Where(request.Headers.Span, name => !Actor.IsOfUser(name, request.Profile)) };
+
+    // It keeps its former user: nothing shows that this one may write the resource, and followers would act as that user.
+    private FleetContent? IfUnchanged(ResourceProfile kind, ReplicantRecord record, FleetContent? before, FleetContent now) =>
+        before is not null && now with { Actor = before.Actor } is var kept && IsSame(kind, record, before, kept) ? kept : null;
 
     private bool IsSame(ResourceProfile kind, ReplicantRecord record, FleetContent? before, FleetContent now, Writers writers) =>
         before is not null && IsSame(kind, record, before, now) && Writers.In(before)?.IsSameAs(writers) == true;
