@@ -165,6 +165,15 @@ internal sealed class Author
         if (_fleet.Holdings.At(address) is { } beyond) _fleet.Holdings.Release(beyond);
     }
 
+    /// <summary>Signs an edition with all writes so far, if there are new ones.</summary>
+    /// <exception cref="FleetException">A write is not settled, or a release holds the edition back.</exception>
+    public async Task SealNowAsync()
+    {
+        if (!await SettleAsync() || (_log.Count > 0 && IsHeld))
+            throw new FleetException(409, $"the latest writes are in no edition yet: {WhyHeld ?? "a release is pending"}. Then retry");
+        if (_log.Count > 0) Seal();
+    }
+
     /// <summary>Signs a head, and tells it.</summary>
     public void Publish(Head head)
     {

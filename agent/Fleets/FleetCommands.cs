@@ -69,7 +69,7 @@ internal sealed class FleetCommands(FleetSite site)
     }
 
     /// <summary>Passes the open wave whatever its reports say, and ends any halt.</summary>
-    /// <exception cref="FleetException">This site is no admin, or the author does not respond.</exception>
+    /// <exception cref="FleetException">This site is no admin, the author does not respond, or corrections are held.</exception>
     public async Task<FleetInfo> ProceedAsync(Fleet fleet)
     {
         RequireAdmin(fleet);
@@ -79,6 +79,9 @@ internal sealed class FleetCommands(FleetSite site)
         using (await fleet.TakeTurnAsync())
         {
             var author = fleet.Author ?? throw new FleetException(409, fleet.WhyNoAuthor);
+
+            // The newest edition may still be the thief's, although a person has corrected its resources.
+            if (author.Head.Halt == Halt.Stolen) await author.SealNowAsync();
             if (!author.Head.IsStable) author.Publish(Rollout.Pass(author.Head, author.Waves.Sites(author.Head), Parts.NowUnixMs));
         }
 

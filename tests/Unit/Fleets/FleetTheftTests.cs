@@ -133,9 +133,16 @@ public sealed class FleetTheftTests
         await WriteAsync(_office, "good rotated");
         Assert.Equal((Halt.Stolen, "good first"), (_office.Fleet.Head.Halt, ValueAt(_shops[1])));
 
+        // A correction just before the command is not signed yet.
+        await _office.Service.WriteAsync("/a", "good corrected"u8.ToArray());
         await _office.Commands.ProceedAsync(_office.Fleet);
-        await _world.RunAsync(20);
-        Assert.Equal("good rotated", ValueAt(_shops[1]));
+        for (var left = 20; left > 0; left--)
+        {
+            await _world.RunAsync(1);
+            Assert.NotEqual("good rotated", ValueAt(_shops[1]));
+        }
+
+        Assert.Equal("good corrected", ValueAt(_shops[1]));
     });
 
     [Fact]
