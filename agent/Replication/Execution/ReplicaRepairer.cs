@@ -147,10 +147,15 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     {
         if (repair.RepairedFields() is not { } named || !own.IsJson || !wanted.IsJson) return wanted;
 
-        var values = new FieldSet(wanted.Item, kind.Keys).Since(new(own.Item, kind.Keys)).Where(field =>
+        var present = new FieldSet(own.Item, kind.Keys);
+        var values = new FieldSet(wanted.Item, kind.Keys).Since(present).Where(field =>
             FieldNames.Covering(field.Path + (field.Kind == FieldKind.Element ? FieldPointer.Empty : ""), named.Contains) is not null
-            || SaysWhoseValuesAre(field));
+            || SaysWhoseValuesAre(field) || IsEmptied(field));
         return wanted.With(DocumentEditor.With(own.Item, values));
+
+        // An object that loses its last member stays.
+        bool IsEmptied(Field field) => field is { Kind: FieldKind.Empty, Content: not null }
+            && FieldPointer.Parent(field.Path) is var place && present.Has(place) && present.ContentAt(place) is null;
 
         // A site's own fields are never written. But by this site's record of writers, a wanted value could pass for a controller's.
         bool SaysWhoseValuesAre(Field field) => kind.Traits.RecordsWriters && !FieldPointer.IsInElement(field.Path)

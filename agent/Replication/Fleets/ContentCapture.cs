@@ -55,7 +55,7 @@ internal sealed class ContentCapture(
         var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
         var (writers, warning) = ((Writers?)null, "");
         if (isInDoubt && IfUnchanged(kind, record, before, content) is { } kept) (content, writers) = (kept, Writers.In(before!));
-        if (writers is null) (writers, warning) = await book.AfterAsync(author, write, content, isMade ? null : known);
+        if (writers is null) (writers, warning) = await book.AfterAsync(author, write, record, content, isMade ? null : known);
         content = WithWriters(content, writers);
         var needs = NeedsOf(write.Profile, content.Create);
         foreach (var container in needs.Where(static need => need.Reference is null))

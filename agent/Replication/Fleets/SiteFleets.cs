@@ -25,7 +25,7 @@ internal sealed class SiteFleets
     {
         var (context, instance) = (shared.Context, shared.Instance);
         (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
-        var book = new WriterBook(context, shared.Blobs, broad);
+        var book = new WriterBook(context, shared.Blobs, broad, new(context, repairer));
         var capture = new ContentCapture(context, shared.Index, instance, shared.Blobs, _records, viewer, book);
         _writes = new(context, instance, shared.Executor, sender, _records, capture);
         var requests = new FollowerRequests(context, instance, shared.Executor);

@@ -10,11 +10,12 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>Keeps the <see cref="Writers"/> of the draft's resources at the author.</summary>
-internal sealed class WriterBook(ReplicationContext context, BlobStore blobs, BroadWrites broad)
+internal sealed class WriterBook(ReplicationContext context, BlobStore blobs, BroadWrites broad, EmptyValues empties)
 {
     private const int NamedFieldsMax = 3;
 
@@ -33,14 +34,16 @@ internal sealed class WriterBook(ReplicationContext context, BlobStore blobs, Br
     /// <summary>The writers of a resource that a write has left, and what its client is told of them; empty for nothing.</summary>
     /// <param name="author">The author.</param>
     /// <param name="write">The write.</param>
+    /// <param name="record">The resource at the author.</param>
     /// <param name="content">The resource, with the write's user.</param>
     /// <param name="known">Its entry before the write; null for a new resource.</param>
     public async Task<(Writers Writers, string Warning)> AfterAsync(
-        Author author, DecodedOperation write, FleetContent content, Entry? known)
+        Author author, DecodedOperation write, ReplicantRecord record, FleetContent content, Entry? known)
     {
         // Nobody has written a container that was only brought along.
         var kind = context.ResourceOf(content.Create)!;
-        var before = known is null || known.Is(EntryMarks.Brought) ? null : Attributed(author, kind, known);
+        var former = known?.Is(EntryMarks.Brought) == true ? null : ContentOf(author, known);
+        var before = Attributed(kind, former);
         if (ContentFields.Of(kind, content) is not { } now || before is { Fields: null })
         {
             var ofFile = Attribution.OfFile(content.Actor, isWhole: write.Method != "PATCH", before?.Writers);
@@ -50,9 +53,13 @@ internal sealed class WriterBook(ReplicationContext context, BlobStore blobs, Br
         var form = new RequestForm(write.Profile, DocumentShape.Of(kind), write, await BodyOfAsync(write));
         var named = new NamedFields(form, new(ResourceContent.Decode(content.Repair.Body.Span)!.Item, now.All));
         var held = known is null ? null : author.Fleet.Holdings.At(known.Address)?.Entry;
-        var writers = Attribution.After(
-            content.Actor, named, now, before, held is null || held.Content == known!.Content ? null : Attributed(author, kind, held));
-        string[] warnings = [WarningOf(author, writers), before is null ? "" : WarningOfUnnamed(write, named, before.Fields!, now)];
+        var applied = held is null || held.Content == known!.Content ? null : Attributed(kind, ContentOf(author, held));
+        var writers = Attribution.After(content.Actor, named, now, before, applied);
+        string[] warnings = before?.Fields is not { } was ? [WarningOf(author, writers)] :
+        [
+            WarningOf(author, writers), WarningOfUnnamed(write, named, was, now),
+            empties.WarningOf(record, named, (former!, was), (content, now)),
+        ];
         return (writers, string.Join(". ", warnings.Where(static one => one.Length > 0)));
     }
 
@@ -99,10 +106,8 @@ internal sealed class WriterBook(ReplicationContext context, BlobStore blobs, Br
     private static FleetContent? ContentOf(Author author, Entry? entry) =>
         entry is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(entry.Content));
 
-    private static AttributedContent? Attributed(Author author, ResourceProfile kind, Entry entry) =>
-        ContentOf(author, entry) is { } content && Writers.In(content) is { } writers
-            ? new(writers, ContentFields.Of(kind, content))
-            : null;
+    private static AttributedContent? Attributed(ResourceProfile kind, FleetContent? content) =>
+        content is not null && Writers.In(content) is { } writers ? new(writers, ContentFields.Of(kind, content)) : null;
 
     // A large body is gone after a start. The write then has only the fields that it has changed.
     private async Task<ReadOnlyMemory<byte>> BodyOfAsync(DecodedOperation write)

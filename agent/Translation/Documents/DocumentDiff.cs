@@ -24,6 +24,9 @@ internal sealed record DocumentDiff
     /// </summary>
     public static DocumentDiff OfReads { get; } = Lenient with { HasSelectors = true };
 
+    /// <summary>Compares as <see cref="Lenient"/> does. But an empty object or list differs from none.</summary>
+    public static DocumentDiff WithEmpties { get; } = Lenient with { SeesEmpties = true };
+
     /// <summary>The fields that are no difference, as the edit that would remove them; null for none.</summary>
     public BodyChanges? Ignored { get; init; }
 
@@ -33,6 +36,8 @@ internal sealed record DocumentDiff
     private bool IsLenient { get; init; }
 
     private bool HasSelectors { get; init; }
+
+    private bool SeesEmpties { get; init; }
 
     /// <summary>The innermost places at which two documents differ.</summary>
     public IEnumerable<Difference> Between(JsonNode? before, JsonNode? after) => Walk(new(before, after), Ignored?.Root);
@@ -89,7 +94,7 @@ internal sealed record DocumentDiff
     {
         (JsonObject, JsonObject) => true,
         (JsonObject { Count: 0 }, null) or (null, JsonObject { Count: 0 })
-            when HasSelectors && place.Name.EndsWith("selector", StringComparison.OrdinalIgnoreCase) => false,
+            when SeesEmpties || (HasSelectors && place.Name.EndsWith("selector", StringComparison.OrdinalIgnoreCase)) => false,
         (JsonObject, null) or (null, JsonObject) => IsLenient,
         _ => false,
     };
@@ -98,6 +103,7 @@ internal sealed record DocumentDiff
     {
         var (before, after) = (place.Before, place.After);
         if (!IsLenient) return place.Kind == DifferenceKind.Replaced && JsonNode.DeepEquals(before, after);
+        if (SeesEmpties && (before is null || after is null)) return before is null && after is null;
         if (IsNothing(before) || IsNothing(after)) return IsNothing(before) && IsNothing(after);
         return before!.GetValueKind() == JsonValueKind.Number
             ? before.ToJsonString() == after!.ToJsonString()

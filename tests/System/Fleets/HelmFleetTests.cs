@@ -118,6 +118,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await CheopsAsync(Office, "fleets", "till", "--wait");
         var spec = (await _at[Late].ReadAsync(Web))!["spec"]!;
         Assert.Equal((3, "b"), ((int)spec["replicas"]!, (string?)spec["template"]!["spec"]!["containers"]![0]!["env"]![0]!["value"]));
+        await AddEmptyObjectsAsync(Web);
 
         // A shop with a count of its own rolls out, and gets the latest common one back.
         Require(await sites.RunAsync(Office, "admin", "/@only(Site4)", "-n", "till", "scale", "deployment", "web", "--replicas", "1"), 0);
@@ -186,8 +187,28 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
             Require(await sites.RunAsync(site, "admin", "direct", ["-n", "till", .. words]), 0);
     }
 
-    private async Task KubectlAsync(params string[] words) =>
-        Require(await sites.RunAsync(Office, "admin", Scope, ["-n", "till", .. words]), 0);
+    private async Task KubectlAsync(params string[] words)
+    {
+        var result = await sites.RunAsync(Office, "admin", Scope, ["-n", "till", .. words]);
+        Require(result, 0);
+        Assert.DoesNotContain("do not get the change", result.Error, StringComparison.Ordinal);
+    }
+
+    // An empty object arrives within a changed list, and not by itself.
+    private async Task AddEmptyObjectsAsync(string path)
+    {
+        await KubectlAsync("patch", "deployment", "web", "-p", InPod("""{"volumes":[{"name":"cache","emptyDir":{}}]}"""));
+        await KubectlAsync("patch", "deployment", "web", "-p", InPod("""{"initContainers":[{"name":"init","image":"init"}]}"""));
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+        Assert.NotNull((await _at[Late].ReadAsync(path))!["spec"]!["template"]!["spec"]!["volumes"]![0]!["emptyDir"]);
+
+        var alone = await sites.RunAsync(
+            Office, "admin", Scope, "-n", "till", "patch", "deployment", "web", "-p", InPod("""{"affinity":{}}"""));
+        Assert.Contains("do not get the change of spec.template.spec.affinity,", alone.Error, StringComparison.Ordinal);
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+
+        static string InPod(string spec) => $$"""{"spec":{"template":{"spec":{{spec}} } } }""";
+    }
 
     private async Task TakeAndUninstallAsync()
     {
