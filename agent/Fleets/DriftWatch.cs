@@ -49,8 +49,9 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
     public IEnumerable<Holding> Comparable => fleet.Holdings.All.Where(static held => held.Exists && !held.Entry.Is(EntryMarks.Run));
 
     /// <summary>Compares the suspects, and marks those that the next steps are to mend. The caller has the fleet's turn.</summary>
+    /// <param name="edition">The edition that those steps follow.</param>
     /// <param name="isNewEdition">Whether all resources are compared, and their drift is mended whatever the setting.</param>
-    public async Task LookAsync(bool isNewEdition)
+    public async Task LookAsync(Edition edition, bool isNewEdition)
     {
         List<string> suspects;
         lock (_suspects)
@@ -68,10 +69,24 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
 
             parts.Resources.BeginRepair(held, out var cause)?.Dispose();
             var finding = FindingOn(held, result, cause);
-            var mends = finding.Length > 0 && cause.Length == 0 && (isNewEdition || MayMend(held.Entry, finding));
+            var mends = finding.Length > 0 && cause.Length == 0 && (isNewEdition
+                || (edition.Entries.Any(entry => entry.Address == held.Entry.Address) && MayMend(held.Entry, finding)));
             if (mends || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = mends });
             if (mends && result.State == StepState.Missing) await BringContainersAsync(held.Entry);
         }
+    }
+
+    /// <summary>Forgets those of some resources that are gone, and returns the others. The caller has the fleet's turn.</summary>
+    public async Task<List<Holding>> ReleaseMissingAsync(IEnumerable<Holding> holdings)
+    {
+        var left = new List<Holding>();
+        foreach (var held in holdings)
+        {
+            if (await IsMissingAsync(held)) fleet.Holdings.Release(held);
+            else left.Add(held);
+        }
+
+        return left;
     }
 
     /// <summary>Keeps a step from writing a resource that a client may have changed here. The caller has the fleet's turn.</summary>
@@ -140,9 +155,11 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         {
             if (held is { State: HoldingState.Passed, IsStale: false })
                 fleet.Holdings.Put(held with { IsStale = true });
-            else if (held is { Exists: true, IsStale: false } && fleet.Editions.Read(held.Entry.Content) is { } content
-                && (await parts.Resources.CompareAsync(fleet.Head, held, content)).State == StepState.Missing)
+            else if (held is { Exists: true, IsStale: false } && await IsMissingAsync(held))
                 fleet.Holdings.Release(held);
         }
     }
+
+    private async Task<bool> IsMissingAsync(Holding held) => fleet.Editions.Read(held.Entry.Content) is { } content
+        && (await parts.Resources.CompareAsync(fleet.Head, held, content)).State == StepState.Missing;
 }

@@ -150,7 +150,7 @@ internal sealed class Follower
         _steps.Overwrites = _isRepairing;
         if (await _steps.SettleBegunAsync(edition) is { State: not StepState.Done } unsettled) return unsettled;
         if (_isRepairing && await RunAllAsync(EndsOfFailedRuns(), null) is { State: not StepState.Done } left) return left;
-        await Drift.LookAsync(_isNewEdition && _fleet.Author is null);
+        await Drift.LookAsync(edition, _isNewEdition && _fleet.Author is null);
         _isNewEdition = false;
 
         var plan = new FollowPlan(edition, _steps.Settled, isAuthor: _fleet.Author is not null, _followed);
@@ -159,8 +159,8 @@ internal sealed class Follower
         if (_fleet.Author is null && await ObserveAsync(edition, EntryMarks.RollsOut | EntryMarks.Run) is { State: not StepState.Done } lag)
             return lag;
 
-        var beyond = _isRepairing ? [] : plan.Beyond.ConvertAll(static held => $"{held.Entry.Address} is no longer in the fleet");
-        List<string> findings = [.. Drift.Findings, .. beyond];
+        var beyond = _isRepairing ? [] : await Drift.ReleaseMissingAsync(plan.Beyond);
+        List<string> findings = [.. Drift.Findings, .. beyond.Select(static held => $"{held.Entry.Address} is no longer in the fleet")];
         return findings is [var first, ..]
             ? new(StepState.Done, $"{first}{(findings.Count > 1 ? $" (and {Plural.Of(findings.Count - 1, "more resource")})" : "")}")
             : StepResult.Done;

@@ -86,8 +86,11 @@ internal sealed class LostWrites
         var held = _fleet.Holdings.At(entry.Address);
         if (lost.IsDeletion)
         {
-            // A resource that was created again since is another one.
-            if (author.Draft.Find(entry.Address)?.Id != entry.Id) return "";
+            if (author.Draft.Find(entry.Address) is not { } present) return "";
+
+            // A create keeps the entry's id where the author's service has lacked the resource.
+            if (present.Id != entry.Id || present.Content != entry.Content)
+                return $"the resource differs from the deleted one: delete it with the scope fleet({head.Name}), or dismiss the conflict";
             if (entry.Is(EntryMarks.Lasting))
                 return $"the resource holds data or other resources: delete it with the scope fleet({head.Name})";
             if (held is not null && await resources.DeleteAsync(head, held) is { State: not StepState.Done } kept) return kept.Detail;

@@ -27,7 +27,7 @@ internal sealed record AuthorWrite(ExecutionOutcome Outcome, StepResult Recorded
 /// <summary>Carries a client's write out at the author, and brings its result into the draft. The caller has the fleet's turn.</summary>
 internal sealed class AuthorWrites(
     ReplicationContext context, LocalInstance instance, OperationExecutor executor, DirectSender sender, FleetRecords records,
-    ContentCapture capture)
+    ContentCapture capture, bool isCopy)
 {
     // The last write of each fleet while it is not settled. Only this has its credential.
     private readonly ConcurrentDictionary<string, Unsettled> _unsettled = new(StringComparer.Ordinal);
@@ -118,8 +118,12 @@ internal sealed class AuthorWrites(
         if (ReferenceEquals(write, stored)) await instance.Client.InFlight.EarlierRunOverAsync();
         var lacksCredential = ReferenceEquals(write, stored) && IsNamed(actor) && !HasSiteCredential(stored)
             && instance.StandIns.For(stored) is not { Withheld: null };
+
+        // The service may have taken other users' writes after the copy was made, and a read would give their values to this user.
+        var isOutdated = isCopy && ReferenceEquals(write, stored) && write.Kind != OperationKind.Delete;
         var result = lacksCredential
             ? new(StepState.Failed, $"the agent stopped during the write, and has no credential of {actor.Name} to look for its result")
+            : isOutdated ? new(StepState.Failed, "the data directory was copied during the write, and later writes may hide its result")
             : await SettleAsync(author, write, actor, outcome);
         if (result.State != StepState.Waiting) End(author, write);
         return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. {AdviceOn(write)}" } : result;

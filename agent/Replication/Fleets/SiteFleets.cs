@@ -27,7 +27,7 @@ internal sealed class SiteFleets
         (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
         var book = new WriterBook(context, shared.Blobs, broad, new(context, repairer));
         var capture = new ContentCapture(context, shared.Index, instance, shared.Blobs, _records, viewer, book);
-        _writes = new(context, instance, shared.Executor, sender, _records, capture);
+        _writes = new(context, instance, shared.Executor, sender, _records, capture, isCopy);
         var requests = new FollowerRequests(context, instance, shared.Executor);
         var following = new FollowerParts(
             context.Site, new(context, instance, sender, _records), requests, repairer,

@@ -165,10 +165,45 @@ public sealed class FleetStoryTests
         Assert.Contains("ann gets 200 for note4", story, StringComparison.Ordinal);
     }
 
+    // The spare takes the fleet while it is cut off, and lacks the edition with item2.
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_shop_is_ready_once_a_person_has_deleted_what_a_lost_edition_had_brought(bool repairsDrift)
+    {
+        var cuts = new[] { Office, Shop, "Site4" }.Select(other => new Cut(9_000, other, Spare, BothWays: true, 45_000, 0));
+        Step[] steps =
+        [
+            Create(0, 1, "item1"), Create(8_000, 2, "item2"), .. cuts, new TakeFleet(14_000, Spare), Create(60_000, 3, "item3"),
+            new DriftAtShop(75_000, 1, Shop, "item2", Slip.Deleted), new CheckShop(76_000, Shop),
+        ];
+        var story = Stories.Telling.Passes(ScenarioOf(choosesIds: false, steps) with { RepairsDrift = repairsDrift });
+        Assert.Contains("item2 is no longer in the fleet", story, StringComparison.Ordinal);
+        Assert.Contains($"{Shop}    logs: this site has edition 2", story.Split("item2 is Deleted")[1], StringComparison.Ordinal);
+    }
+
+    // The image is taken while the service executes bob's write.
+    [Fact]
+    public void An_author_that_is_put_back_into_a_write_gives_its_user_no_later_value() => Tells(
+        Office, "the data directory was copied during the write", choosesIds: false,
+        Create(0, 1, "item1"), Change(8_000, 2, "item1") with { User = FleetScenario.Limited }, new TakeImage(8_045, Office),
+        Change(8_400, 3, "item1"), new PutBack(20_000, Office, WithService: false, IsNoticed: true, 1_000));
+
+    [Fact]
+    public void A_restored_deletion_destroys_no_later_write()
+    {
+        var scenario = ScenarioOf(
+            choosesIds: false, Create(0, 1, "item1"), Delete(8_000, 2, "item1"), new TakeFleet(8_100, Spare), new TakeFleet(30_000, Office),
+            Change(45_000, 3, "item1"));
+        Assert.Contains("the resource differs from the deleted one", Stories.Telling.Passes(scenario), StringComparison.Ordinal);
+    }
+
     private static Scenario ScenarioOf(bool choosesIds, params Step[] steps) =>
         FleetScenario.With(1, 4, new(ImmutableSortedDictionary<string, int>.Empty.Add(Shop, 1)) { ChoosesIds = choosesIds }, steps);
 
     private static WriteFleet Create(int atMs, int number, string item) => new(atMs, number, Office, "ann", FleetVerb.Create, item);
+
+    private static WriteFleet Change(int atMs, int number, string item) => Create(atMs, number, item) with { Verb = FleetVerb.Change };
 
     private static WriteFleet Delete(int atMs, int number, string item) => Create(atMs, number, item) with { Verb = FleetVerb.Delete };
 
