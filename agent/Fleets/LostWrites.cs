@@ -88,7 +88,7 @@ internal sealed class LostWrites
         {
             if (author.Draft.Find(entry.Address) is not { } present) return "";
 
-            // A create keeps the entry's id where the author's service has lacked the resource.
+            // The id alone shows neither a later change nor every new create.
             if (present.Id != entry.Id || present.Content != entry.Content)
                 return $"the resource differs from the deleted one: delete it with the scope fleet({head.Name}), or dismiss the conflict";
             if (entry.Is(EntryMarks.Lasting))

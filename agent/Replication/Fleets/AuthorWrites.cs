@@ -115,12 +115,13 @@ internal sealed class AuthorWrites(
         var (write, outcome) = _unsettled.GetValueOrDefault(author.Head.Name) is { } live && live.Write.Id == stored.Id
             ? live
             : new(stored, null);
-        if (ReferenceEquals(write, stored)) await instance.Client.InFlight.EarlierRunOverAsync();
-        var lacksCredential = ReferenceEquals(write, stored) && IsNamed(actor) && !HasSiteCredential(stored)
+        var isOfEarlierRun = ReferenceEquals(write, stored);
+        if (isOfEarlierRun) await instance.Client.InFlight.EarlierRunOverAsync();
+        var lacksCredential = isOfEarlierRun && IsNamed(actor) && !HasSiteCredential(stored)
             && instance.StandIns.For(stored) is not { Withheld: null };
 
         // The service may have taken other users' writes after the copy was made, and a read would give their values to this user.
-        var isOutdated = isCopy && ReferenceEquals(write, stored) && write.Kind != OperationKind.Delete;
+        var isOutdated = isCopy && isOfEarlierRun && write.Kind != OperationKind.Delete;
         var result = lacksCredential
             ? new(StepState.Failed, $"the agent stopped during the write, and has no credential of {actor.Name} to look for its result")
             : isOutdated ? new(StepState.Failed, "the data directory was copied during the write, and later writes may hide its result")
