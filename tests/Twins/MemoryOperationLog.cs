@@ -8,7 +8,7 @@ namespace Cheops.Tests.Twins;
 /// The in-memory twin of <see cref="FasterOperationLog"/>, for simulating whole agents: nothing of it depends on threads
 /// or time, and it fails to order.
 /// </summary>
-/// <param name="syncsByItself">Whether each append is durable at once; otherwise when <see cref="Sync"/> is called.</param>
+/// <param name="syncsByItself">Whether each append is durable at once; otherwise when <see cref="Sync()"/> is called.</param>
 public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLog
 {
     private const long FirstPosition = 64;
@@ -49,13 +49,16 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
     }
 
     /// <summary>Makes all that was appended durable.</summary>
-    public void Sync()
+    public void Sync() => Sync(long.MaxValue);
+
+    /// <summary>Makes the records durable that were appended while <see cref="Tail"/> was below a position.</summary>
+    public void Sync(long until)
     {
         TaskCompletionSource round;
         lock (_gate)
         {
             if (_failed) return;
-            DurableUntil = Tail;
+            DurableUntil = Math.Clamp(until, DurableUntil, Tail);
             (round, _committed) = (_committed, NewRound());
         }
 

@@ -1,11 +1,12 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using Cheops.Store;
+using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation.Fleets;
 
 /// <summary>The files of a site's labels and fleets. They outlive its agent, and each is durable once it is written.</summary>
-internal sealed class FleetFiles
+internal sealed class FleetFiles(DiskCondition disk)
 {
     private readonly Dictionary<string, SmallFiles> _folders = [];
     private (int Left, Action Then)? _failure;
@@ -25,7 +26,7 @@ internal sealed class FleetFiles
 
     public FleetFiles Copy()
     {
-        var copy = new FleetFiles();
+        var copy = new FleetFiles(disk);
         foreach (var (folder, files) in _folders)
         {
             foreach (var name in files.Names) copy.In(folder).Write(name, files.Read(name));
@@ -43,6 +44,7 @@ internal sealed class FleetFiles
             if (left <= 0) throw new IOException("the machine is losing its power");
         }
 
+        disk.Admit(content);
         if (IsFull) throw new IOException("no space is left on the device");
         foreach (var value in Regex.Matches(Encoding.Latin1.GetString(content), @"write\d+(?="")").Select(match => match.Value).Distinct())
             Storing?.Invoke(value);

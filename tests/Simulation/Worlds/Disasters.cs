@@ -62,7 +62,7 @@ internal sealed class Disasters(World world)
     private async Task CarryAsync(Disaster step, Site site)
     {
         _running++;
-        await UntilAsync(() => site.Replication is not null);
+        await UntilAsync(() => site.Replication is not null && !site.Disk.Condition.TakesNoWrite);
         switch (step)
         {
             case TakeImage:
@@ -93,6 +93,7 @@ internal sealed class Disasters(World world)
         await Task.Delay(TimeSpan.FromMilliseconds(step.DownMs), world.Clock);
         await UntilAsync(() => world.Present is var others && others.All(other => other.Hears(others))
             && others.All(other => !world.Links.Way(site.Name, other.Name).IsCut && !world.Links.Way(other.Name, site.Name).IsCut));
+        await UntilAsync(() => !site.Disk.Condition.TakesNoWrite);
         site.Disk.PutBack(disk);
         if (step.WithService) restoreService();
         site.Return(step.IsNoticed);

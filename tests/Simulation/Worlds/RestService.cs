@@ -26,6 +26,8 @@ internal sealed class RestService(World world, string site, int number)
     private readonly List<(Mishap Mishap, TaskCompletionSource Ends)> _mishaps = [];
     private readonly Dictionary<string, int> _counts = [];
 
+    public ServiceCondition Condition { get; } = new(world.Clock, world.ChanceFor($"sick service of {site}"));
+
     /// <summary>One thing.</summary>
     /// <param name="Key">Its name in the history.</param>
     /// <param name="Value">The operations that it has seen, joined by <c>+</c>, from the last that replaced it.</param>
@@ -144,6 +146,7 @@ internal sealed class RestService(World world, string site, int number)
     private async Task<byte[]?> AnswerAsync(Message asked, Channel channel)
     {
         await Task.Delay(TimeSpan.FromMicroseconds(_chance.Next(100, 20_000)), world.Clock);
+        if (Condition.Ailment is not null) return await AnswerSickAsync(asked);
         if (_mishaps.Count == 0 || _chance.Next(10) < 3) return Encoded(Execute(asked));
         var (mishap, ends) = _mishaps[_chance.Next(_mishaps.Count)];
         world.Tell(site, asked.Field("X-Thing"), $"its service {Describe(mishap)} at {asked.First}");
@@ -166,6 +169,17 @@ internal sealed class RestService(World world, string site, int number)
                 return Abandon(asked);
         }
     }
+
+    private async Task<byte[]?> AnswerSickAsync(Message asked)
+    {
+        var isWrite = asked.First.Split(' ')[0] is not ("GET" or "HEAD");
+        if (isWrite) world.Tell(site, asked.Field("X-Thing"), $"its sick service takes {asked.First}");
+        return await Condition.RespondAsync(isWrite, () => Execute(asked)) is { } response
+            ? Encoded(IsProbe(asked) ? (response.Status, "") : response)
+            : null;
+    }
+
+    private static bool IsProbe(Message asked) => asked.First.StartsWith("HEAD / ", StringComparison.Ordinal);
 
     // The connection breaks, or a gateway gives up. The service behind it may still execute the request, but not for ever.
     private byte[]? Abandon(Message asked)
@@ -220,6 +234,7 @@ internal sealed class RestService(World world, string site, int number)
 
     private (int Status, string Body) Execute(Message asked)
     {
+        if (IsProbe(asked)) return (404, "");
         if (world.Stores is { } stores) return stores[site].Answer(asked);
         if (world.Tills is { } tills) return tills[site].Answer(asked);
         if (world.Ledgers is { } ledgers) return ledgers.Answer(site, asked);

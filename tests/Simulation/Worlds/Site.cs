@@ -42,13 +42,14 @@ internal sealed partial class Site
     private readonly SiteBackup _empty;
     private SiteBackup? _atFirstCrash;
     private bool _isCopy;
+    private bool _waitsForDisk;
     private int _keysMade;
 
     public Site(World world, string name, int number)
     {
         (_world, Name, _number) = (world, name, number);
         Service = new RestService(world, name, number);
-        _disk = new SiteDisk(world, world.ChanceFor($"disk of {name}"));
+        _disk = new SiteDisk(world, world.ChanceFor($"disk of {name}"), new(world.Clock, world.ChanceFor($"sick disk of {name}")));
         _empty = new SiteBackup(new MemoryReplicantTable(), Log: null, HasGroups: false, Service.Backup());
     }
 
@@ -74,10 +75,11 @@ internal sealed partial class Site
     /// <summary>How far its time of day is off.</summary>
     public TimeSpan ClockOff { get; private set; }
 
-    /// <summary>Starts the agent.</summary>
+    /// <summary>Starts the agent. On a disk that hangs or fails, the start succeeds only when that is over.</summary>
     public void Start()
     {
         if (_agent is not null || IsLost) return;
+        if (_waitsForDisk = _disk.Condition.TakesNoWrite) return;
         _world.Tell(Name, null, "the agent starts");
         _world.Reachability.OnSite(Name, true, _world.Now);
         _agent = new Agent(this);
@@ -87,7 +89,7 @@ internal sealed partial class Site
     /// <summary>Replaces its sealing key, if its agent runs and its disk has room.</summary>
     public void RenewKey() => _agent?.Life.Run(() =>
     {
-        if (_agent?.Replication is null || _disk.IsFull) return;
+        if (_agent?.Replication is null || _disk.IsFull || _disk.Condition.TakesNoWrite) return;
         _world.Tell(Name, null, "it renews its sealing key");
         _agent.Seal!.Renew(Seals.Of(_number + (1_000 * ++_keysMade)).Keys.Current);
     });
@@ -183,6 +185,15 @@ internal sealed partial class Site
 
     /// <summary>The disk is full, or has room again.</summary>
     public void Fill(bool isFull) => _disk.Fill(isFull);
+
+    /// <summary>The disk works again. An agent that has seen a write fail is restarted.</summary>
+    public void HealDisk()
+    {
+        _disk.Heal();
+        var needsRestart = IsUp && _disk.Condition.HasFailed;
+        if (needsRestart) Crash();
+        if (needsRestart || _waitsForDisk) Start();
+    }
 
     /// <summary>Starts the agent if it is down; if it is up, lets it be.</summary>
     public void Heal()
@@ -284,7 +295,7 @@ internal sealed partial class Site
             var services = _world.Services.Select(
                 service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
                 .ToFrozenDictionary(service => service.Name);
-            var contents = new BlobStore(name, _site._disk.Contents, _mesh, _deadlines, Clock);
+            var contents = new BlobStore(name, new SyncedContents(_site._disk.Contents, _site._disk.Condition), _mesh, _deadlines, Clock);
             IServiceCredentials credentials = _world.Depots is null ? NoServiceCredentials.Instance : new Depots.Credentials();
 
             // Kept seeds of the other worlds have never had these parts.
@@ -294,7 +305,7 @@ internal sealed partial class Site
                 Site = name,
                 Profiles = profiles,
                 Mesh = _mesh,
-                Table = _site._disk.Table,
+                Table = new SyncedTable(disk.Table, disk.Condition),
                 Journal = log.Journal,
                 Files = _site._disk.Files,
                 MergeStorage = _site._disk.OpenMerges(_site._isCopy),

@@ -20,7 +20,7 @@ internal sealed record DiskImage(
     FleetFiles Fleets);
 
 /// <summary>What a site's agent keeps: it outlives the agent, without what was not synced when it ended.</summary>
-internal sealed class SiteDisk(World world, Random chance)
+internal sealed class SiteDisk(World world, Random chance, DiskCondition condition)
 {
     private readonly LifeClock _clock = world.Clock;
     private MemoryOperationLog? _log;
@@ -30,6 +30,8 @@ internal sealed class SiteDisk(World world, Random chance)
     private int _starts;
     private bool _isFull;
     private bool _isDamaged;
+
+    public DiskCondition Condition => condition;
 
     /// <summary>How often the data have lost what others were told of. They have another incarnation each time.</summary>
     public int Renewals { get; private set; }
@@ -44,9 +46,9 @@ internal sealed class SiteDisk(World world, Random chance)
 
     public SiteKeys SiteVersions { get; } = SiteKeys.InMemory();
 
-    public Cheops.Store.SmallFiles Files { get; private set; } = new(null);
+    public Cheops.Store.SmallFiles Files { get; private set; } = NewFiles(condition);
 
-    public FleetFiles Fleets { get; private set; } = new();
+    public FleetFiles Fleets { get; private set; } = new(condition);
 
     public MemoryContentStore Contents { get; private set; } = new(world.Clock);
 
@@ -74,7 +76,7 @@ internal sealed class SiteDisk(World world, Random chance)
 
         if (world.Scenario.ForgetsCommit) groups.ForgetCommits();
         Fill(_isFull);
-        var log = new SyncedLog(_log, _clock, chance);
+        var log = new SyncedLog(_log, _clock, chance, condition);
         var keyring = OpenKeyring();
         return new OpenedLog(log, retention, groups, journal.Open(log, retention, keyring), keyring);
 
@@ -91,14 +93,17 @@ internal sealed class SiteDisk(World world, Random chance)
     public CredentialSeal OpenKeys(KeyHistory first)
     {
         var start = _starts;
-        return new(_keys ?? first, keys => _keys = start == _starts && !_isFull ? keys : throw new IOException("the keys are not stored"));
+        return new(
+            _keys ?? first,
+            keys => _keys = start == _starts && !_isFull ? condition.Admit(keys) : throw new IOException("the keys are not stored"));
     }
 
     /// <summary>The keyring of one start. An agent that has ended stores nothing more.</summary>
     private Keyring OpenKeyring()
     {
         var start = _starts;
-        var keyring = new Keyring(_keyring, bytes => _keyring = start == _starts ? bytes : throw new IOException("the agent has ended"));
+        var keyring = new Keyring(
+            _keyring, bytes => _keyring = start == _starts ? condition.Admit(bytes) : throw new IOException("the agent has ended"));
         keyring.RequireStored();
         return keyring;
     }
@@ -115,7 +120,7 @@ internal sealed class SiteDisk(World world, Random chance)
         {
             _merges = _merges?.Crash(chance, visit) ?? new MemoryOperationLog(syncsByItself: false);
             Fill(_isFull);
-            return new SyncedLog(_merges, _clock, chance);
+            return new SyncedLog(_merges, _clock, chance, condition);
         }
     }
 
@@ -128,22 +133,35 @@ internal sealed class SiteDisk(World world, Random chance)
         if (_merges is not null) _merges.Capacity = isFull ? _merges.DiskBytes : long.MaxValue;
     }
 
+    public void Sicken(Ailment ailment)
+    {
+        condition.Begin(ailment);
+        if (ailment == Ailment.Full) Fill(true);
+    }
+
+    public void Heal()
+    {
+        if (condition.Ailment == Ailment.Full) Fill(false);
+        condition.End();
+    }
+
     /// <summary>The agent ends: nothing more of it reaches the disk, which may have lost more than that.</summary>
     public void Crash(DataLoss? loss)
     {
         _log?.Fail();
         _merges?.Fail();
         _starts++;
+        condition.HasFailed = false;
         _isDamaged |= loss is DataLoss.Table or DataLoss.EndOfLog;
         Fleets.Mend();
-        if (loss == DataLoss.Everything) Fleets = new();
+        if (loss == DataLoss.Everything) Fleets = new(condition);
         if (loss == DataLoss.Everything) (_merges, _keyring) = (null, null);
         Table = loss == DataLoss.Everything
             ? new MemoryReplicantTable { Capacity = Table.Capacity }
             : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
         Contents = loss == DataLoss.Everything ? new MemoryContentStore(_clock) : Contents.Crash(chance);
         if (loss == DataLoss.Everything) _log = null;
-        if (loss == DataLoss.Everything) (Files, RestoredFields, Incidents) = (new(null), [], "");
+        if (loss == DataLoss.Everything) (Files, RestoredFields, Incidents) = (NewFiles(condition), [], "");
         if (loss == DataLoss.EndOfLog) _log?.LoseEnd(world.ChanceFor("loss").Next(1000));
         if (loss is DataLoss.Everything or DataLoss.EndOfLog) (Renewals, IsUnreported) = (Renewals + 1, true);
     }
@@ -163,9 +181,11 @@ internal sealed class SiteDisk(World world, Random chance)
         Fill(_isFull);
     }
 
-    private static Cheops.Store.SmallFiles CopyOf(Cheops.Store.SmallFiles files)
+    private static Cheops.Store.SmallFiles NewFiles(DiskCondition condition) => new(null) { ToStored = condition.Admit };
+
+    private Cheops.Store.SmallFiles CopyOf(Cheops.Store.SmallFiles files)
     {
-        var copy = new Cheops.Store.SmallFiles(null);
+        var copy = NewFiles(condition);
         foreach (var name in files.Names) copy.Write(name, files.Read(name));
         return copy;
     }
@@ -178,7 +198,7 @@ internal sealed class SiteDisk(World world, Random chance)
     }
 
     // What is appended is durable some time later, together with all before it.
-    private sealed class SyncedLog(MemoryOperationLog inner, TimeProvider clock, Random chance) : IOperationLog
+    private sealed class SyncedLog(MemoryOperationLog inner, TimeProvider clock, Random chance, DiskCondition disk) : IOperationLog
     {
         private bool _syncs;
 
@@ -208,8 +228,14 @@ internal sealed class SiteDisk(World world, Random chance)
         {
             _syncs = true;
             await Task.Delay(TimeSpan.FromMicroseconds(chance.Next(200, 8_000)), clock);
+            var until = inner.Tail;
+            var isWritten = await disk.SyncAsync();
             _syncs = false;
-            inner.Sync();
+            if (!isWritten) inner.Fail();
+
+            // What was appended during a long sync needs the next one.
+            else if (until < inner.Tail) _ = SyncAsync();
+            inner.Sync(until);
         }
 
         public ValueTask WaitDurableAsync(long position, CancellationToken cancellation = default) =>
@@ -221,6 +247,10 @@ internal sealed class SiteDisk(World world, Random chance)
         public ValueTask TruncateAsync(long position, CancellationToken cancellation = default) =>
             inner.TruncateAsync(position, cancellation);
 
-        public ValueTask DisposeAsync() => inner.DisposeAsync();
+        public async ValueTask DisposeAsync()
+        {
+            if (!await disk.SyncAsync()) inner.Fail();
+            await inner.DisposeAsync();
+        }
     }
 }

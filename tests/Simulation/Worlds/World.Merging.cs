@@ -91,6 +91,7 @@ internal sealed partial class World
             Stop stop => stop.Site,
             Freeze freeze => freeze.Site,
             DiskFull full => full.Site,
+            Sickness sickness => sickness.Site,
             Trouble trouble => trouble.Site,
             LoseData lose => lose.Site,
             LoseDisk lose => lose.Site,

@@ -72,7 +72,7 @@ internal sealed partial class World
         Life = NewLife("world");
         Clock = new LifeClock(_scheduler, Life);
         Links = new MemoryLinks(Clock, ChanceFor("links"));
-        Disasters = new Disasters(this);
+        (Disasters, Sicknesses) = (new Disasters(this), new Sicknesses(this));
         if (scenario.ReclaimsLogs) GroupOptions = GroupOptions with { LogSizeKept = ReclaimedLogSize };
         (Groups, LeaderLosses) = (new WorldGroups(() => _sites!.Values), new LeaderLosses(this));
         string[] profiles =
@@ -162,6 +162,8 @@ internal sealed partial class World
     public Encounters Encounters { get; } = new();
 
     public Disasters Disasters { get; }
+
+    public Sicknesses Sicknesses { get; }
 
     /// <summary>Each takes a backup of one application's data at a site, and returns what puts it back.</summary>
     /// <remarks>An application adds itself before the sites are made.</remarks>
@@ -457,6 +459,9 @@ internal sealed partial class World
         {
             case Disaster disaster:
                 Disasters.Begin(disaster);
+                break;
+            case Sickness sickness:
+                Sicknesses.Begin(sickness);
                 break;
             case Ask ask:
                 _clients.Begin(ask);
