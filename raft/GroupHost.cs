@@ -5,6 +5,7 @@ using Cheops.Raft.Consensus;
 using Cheops.Raft.Founding;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Protocol;
+using Cheops.Store;
 using Cheops.Store.Log;
 
 namespace Cheops.Raft;
@@ -39,18 +40,20 @@ public sealed class GroupHost : IGroupHost
     /// <param name="chance">Numbers the questions of this process differently than those of the one before.</param>
     /// <param name="options">Times; the defaults when null.</param>
     /// <param name="isCopy">Whether the log is a copy of the one that this site wrote, and so perhaps a backup.</param>
+    /// <param name="disk">The state of this site's disk; always working when null.</param>
     public GroupHost(
         IOperationLog log, GroupLogRecovery recovery, IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines,
         LogRetention retention, TimeProvider time, Random chance, GroupOptions? options = null,
-        bool isCopy = false)
-        : this(log, recovery, transport, machines, retention, time, chance, options ?? new GroupOptions(), isCopy, DotNextElection.Make)
+        bool isCopy = false, IDiskHealth? disk = null)
+        : this(log, recovery, transport, machines, retention, time, chance, options ?? new(), isCopy, DotNextElection.Make, disk)
     {
     }
 
     /// <summary>Makes a host whose groups have another implementation of the election.</summary>
     internal GroupHost(
         IOperationLog log, GroupLogRecovery recovery, IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines,
-        LogRetention retention, TimeProvider time, Random chance, GroupOptions options, bool isCopy, ElectionFactory elections)
+        LogRetention retention, TimeProvider time, Random chance, GroupOptions options, bool isCopy, ElectionFactory elections,
+        IDiskHealth? disk = null)
     {
         _site = new GroupSite
         {
@@ -58,6 +61,7 @@ public sealed class GroupHost : IGroupHost
             Post = new GroupPost(transport, time, (ulong)chance.NextInt64()) { Asked = OnAsked },
             Transport = transport,
             Log = log,
+            Disk = disk ?? IDiskHealth.Unwatched,
             Retention = retention,
             Options = options,
             Time = time,

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
+using Cheops.Store;
 using Cheops.Store.Log;
 
 namespace Cheops.Raft;
@@ -30,6 +31,9 @@ internal sealed class GroupSite : IDisposable
 
     /// <summary>The log of all groups.</summary>
     public required IOperationLog Log { get; init; }
+
+    /// <summary>Whether the log can be written.</summary>
+    public IDiskHealth Disk { get; init; } = IDiskHealth.Unwatched;
 
     /// <summary>What the groups need of it.</summary>
     public required LogRetention Retention { get; init; }

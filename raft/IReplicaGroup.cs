@@ -389,6 +389,9 @@ public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTri
     /// <summary>Whether its agent is ending. It still takes part in what is under way.</summary>
     public bool IsDraining { get; init; }
 
+    /// <summary>The state of its disk, as it was heard last.</summary>
+    public Proto.DiskState Disk { get; init; }
+
     /// <summary>Whether this site allows it to write to no service. It is away then: no message passes either way.</summary>
     public bool IsBarred { get; init; }
 

@@ -45,24 +45,29 @@ public static partial class LinuxFile
     /// <exception cref="IOException">It is not durable, and will not be by another sync.</exception>
     public static void Sync(SafeFileHandle file)
     {
-        while (FSync(file) != 0) Fail("fsync", file);
+        using var write = DiskWrites.OfProcess.BeginSync();
+        while (FSync(file) != 0) Fail("fsync", file, write);
     }
 
     /// <summary>Makes the data of a file durable, and of its metadata what is needed to read it (fdatasync(2)).</summary>
     /// <exception cref="IOException">They are not durable, and will not be by another sync.</exception>
     public static void SyncData(SafeFileHandle file)
     {
-        while (FDataSync(file) != 0) Fail("fdatasync", file);
+        using var write = DiskWrites.OfProcess.BeginSync();
+        while (FDataSync(file) != 0) Fail("fdatasync", file, write);
     }
 
     /// <summary>Makes what a directory names durable.</summary>
     /// <exception cref="IOException">It is not known to be.</exception>
     public static void SyncDirectory(string path)
     {
+        using var write = DiskWrites.OfProcess.Begin();
+
         // The platform's own open refuses directories.
         using var directory = Open(path, CloseOnExec, 0);
         if (directory.IsInvalid) Rethrow("open " + path);
-        while (FSync(directory) != 0) Rethrow("fsync " + path);
+        using var sync = DiskWrites.OfProcess.BeginSync();
+        while (FSync(directory) != 0) Fail("fsync " + path, directory, sync);
     }
 
     /// <summary>Makes a directory and those above it, unless they exist. Each name that it gives is durable when it returns.</summary>
@@ -89,6 +94,7 @@ public static partial class LinuxFile
     /// <exception cref="IOException">It is not durable.</exception>
     public static void Replace(string path, ReadOnlySpan<byte> content)
     {
+        using var write = DiskWrites.OfProcess.Begin();
         var beside = path + Unfinished;
         var options = new FileStreamOptions
         {
@@ -137,6 +143,7 @@ public static partial class LinuxFile
     /// <summary>Gives a file all its blocks, which read as zeros (fallocate(2)); writes zeros where the file system cannot.</summary>
     internal static void Allocate(SafeFileHandle file, long size)
     {
+        using var write = DiskWrites.OfProcess.Begin();
         while (FAllocate(file, 0, 0, size) != 0)
         {
             if (Marshal.GetLastPInvokeError() == NotSupported)
@@ -159,10 +166,11 @@ public static partial class LinuxFile
             RandomAccess.Write(file, zeros.AsSpan(0, (int)Math.Min(zeros.Length, size - at)), at);
     }
 
-    private static void Fail(string call, SafeFileHandle file)
+    private static void Fail(string call, SafeFileHandle file, DiskWrites.Write sync)
     {
         var error = Marshal.GetLastPInvokeError();
         if (error != Interrupted) _ = Advise(file, 0, 0, DoNotNeed);
+        if (error is not (Interrupted or NoSpaceLeft or QuotaExceeded)) sync.Fail();
         Rethrow(call, error);
     }
 

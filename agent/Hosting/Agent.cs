@@ -22,6 +22,7 @@ using Cheops.Agent.Transport;
 using Cheops.Agent.Trying;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
+using Cheops.Store;
 using Cheops.Store.Bodies;
 using Microsoft.Extensions.Logging;
 
@@ -46,6 +47,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private readonly FrozenDictionary<string, ServiceConnector> _connectors;
     private readonly NamedPeers _named;
     private readonly NatsMesh _mesh;
+    private readonly DiskWatch _disk;
     private readonly WorkflowTable _workflows;
     private readonly LoanKeeper _loans;
     private readonly LoanKeeper _lent;
@@ -107,6 +109,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _named.Show(_mesh.Node);
         _mesh.Node.IsProven = site => !_named.IsUnproven(site);
         _mesh.Node.SetPolicy(policy);
+        _disk = new DiskWatch(context.Writes, context.Time);
+        _disk.Changed += () => _mesh.Node.SetDisk(_disk.State);
         _workflows = new WorkflowTable(context.Time, WorkflowIds.Next, _profiles) { Shrunk = context.MemoryFreed };
         var sweep = TimeSpan.FromMilliseconds(WorkflowSweepMs);
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);
@@ -142,6 +146,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail))
         {
             Members = _members,
+            Disk = _disk,
             Trust = _membership.Trust,
             Labels = _membership.Labels,
             Secrets = _secrets,
@@ -389,6 +394,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         await _replication.DisposeAsync();
         await _versions.DisposeAsync();
         await _watch.DisposeAsync();
+        _disk.Dispose();
         await _mesh.DisposeAsync();
         _listeners.Dispose();
         foreach (var service in _services.Values) await service.Pool.DisposeAsync();

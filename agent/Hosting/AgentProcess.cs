@@ -3,6 +3,7 @@ using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Store;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
@@ -58,6 +59,7 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
                 Log = logs,
                 Time = clock,
                 Data = data,
+                Writes = DiskWrites.OfProcess,
                 Credentials = environment.GetValueOrDefault("CREDENTIALS_DIRECTORY"),
                 Recovering = start.Step,
                 MemoryFreed = memory.NoteFreed,

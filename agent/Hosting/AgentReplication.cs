@@ -62,6 +62,8 @@ internal sealed class AgentReplication(
     /// <summary>The invited sites: who is gone for good is removed from among them, and from the groups here.</summary>
     public required Members Members { get; init; }
 
+    public required DiskWatch Disk { get; init; }
+
     public required IFleetTrust Trust { get; init; }
 
     public required LabelBook Labels { get; init; }
@@ -93,6 +95,7 @@ internal sealed class AgentReplication(
         var (seal, keyring) = (Secrets.Seal, Secrets.Keyring);
         _stores ??= await ReplicationStores.OpenAsync(
             context.Data, context.Time, tell, TellDamage, context.Recovering, () => unreported?.Set(), keyring);
+        Disk.Add(_stores.CheckDisk);
         seal.Changed = () => mesh.SetData(context.Data.Incarnation, seal.PublicKey);
         seal.Changed();
         var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh, () => Members.Gone)
@@ -106,6 +109,7 @@ internal sealed class AgentReplication(
         if (!isCopy) MarkAsOriginal();
 
         var merge = context.Data.PathOf("merge");
+        var hasMerges = Directory.Exists(merge);
         var opened = await SiteReplication.OpenAsync(new SiteReplicationParts
         {
             Site = _site,
@@ -114,7 +118,7 @@ internal sealed class AgentReplication(
             Table = _stores.Table,
             Journal = _stores.Journal,
             Files = new(context.Data.Path),
-            MergeStorage = new((visit, lost) => FasterOperationLog.Open(merge, visit, MergeStorage.Options, lost), Directory.Exists(merge))
+            MergeStorage = new((visit, lost) => Watched(FasterOperationLog.Open(merge, visit, MergeStorage.Options, lost)), hasMerges)
             {
                 Incarnation = context.Data.Incarnation,
                 IsCopy = isCopy,
@@ -137,7 +141,7 @@ internal sealed class AgentReplication(
             Random = RandomNumberGenerator.Fill,
             Protocol = parts => new RaftProtocol(
                 parts with { AcceptCopy = isCopy ? MarkAsOriginal : null },
-                machines => _stores.OpenHost(transport, machines, context.Time, isCopy),
+                machines => _stores.OpenHost(transport, machines, context.Time, isCopy, Disk),
                 () => Members.Gone),
             NoteReported = unreported is { IsSet: true } ? unreported.Clear : null,
             Restored = new(OnlyValues.ReadFile(context.Data.Path), KeepRestored),
@@ -165,6 +169,12 @@ internal sealed class AgentReplication(
             opened.Index.Any && (!opened.Fleets.Site.Any || opened.Protocol.Groups.Any() || opened.Merging.Groups.Any());
         mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
+    }
+
+    private FasterOperationLog Watched(FasterOperationLog log)
+    {
+        Disk.Add(log.CheckDisk);
+        return log;
     }
 
     private void KeepRestored(ReadOnlyMemory<byte> content)

@@ -2,6 +2,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Store;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
@@ -47,6 +48,9 @@ public sealed record AgentContext
 
     /// <summary>Its durable state.</summary>
     public required DataDirectory Data { get; init; }
+
+    /// <summary>The writes that its disk is judged by. Agents that share a process, and not a clock, have none.</summary>
+    public DiskWrites Writes { get; init; } = new();
 
     /// <summary>The directory of the credentials that systemd gives it; null for none.</summary>
     public string? Credentials { get; init; }

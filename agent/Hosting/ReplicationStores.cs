@@ -2,8 +2,10 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Support;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
+using Cheops.Store;
 using Cheops.Store.Contents;
 using Cheops.Store.Log;
 using Cheops.Store.Table;
@@ -110,8 +112,11 @@ internal sealed class ReplicationStores : IAsyncDisposable
 
     /// <summary>Opens the groups.</summary>
     public ValueTask<IGroupHost> OpenHost(
-        IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines, TimeProvider time, bool isCopy) =>
-        new(new GroupHost(_log, _groups, transport, machines, _retention, time, Random.Shared, isCopy: isCopy));
+        IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines, TimeProvider time, bool isCopy, IDiskHealth disk) =>
+        new(new GroupHost(_log, _groups, transport, machines, _retention, time, Random.Shared, isCopy: isCopy, disk: disk));
+
+    /// <inheritdoc cref="FasterOperationLog.CheckDisk"/>
+    public DiskState CheckDisk() => _log.CheckDisk();
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -195,6 +195,12 @@ public sealed record SiteStatus
     /// <summary>The services for which it has <c>CHEOPS_USERS</c>, with commas between. It tells them with its key.</summary>
     public string UserServices { get; init; } = "";
 
+    /// <summary>The state of its disk, as it was heard last. Agents up to 0.3.0 do not tell it.</summary>
+    public DiskState Disk { get; init; }
+
+    /// <summary>Whether it is up and can record something: a site with a sick disk takes no part in a change.</summary>
+    public bool IsUpAndWritable => State == SiteState.Up && Disk == DiskState.Working;
+
     /// <summary>Whether it said that it holds replicas.</summary>
     public bool HoldsReplicants { get; init; }
 

@@ -94,6 +94,9 @@ public sealed record HeartbeatStatus
     /// <summary>The services that do not answer, each with the reason.</summary>
     public ImmutableDictionary<string, string> Troubles { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>The state of the sender's disk; working where it does not say.</summary>
+    public DiskState Disk { get; init; }
+
     /// <summary>What the sender allows the receiver, by service and <c>*</c> for the others; empty when it may write to all.</summary>
     public ImmutableDictionary<string, string> Allows { get; init; } = ImmutableDictionary<string, string>.Empty;
 
@@ -139,6 +142,7 @@ public sealed record HeartbeatStatus
         if (!Allows.IsEmpty) WriteMembers(json, "allows", Allows);
         if (Rules.Length is > 0 and <= HeartbeatRulesLengthMax) json.WriteString("rules", Rules);
         WriteUserServices(json);
+        WriteDisk(json);
         json.WriteStartObject("roundTrips");
         foreach (var (name, microseconds) in RoundTrips) json.WriteNumber(name, microseconds);
         json.WriteEndObject();
@@ -188,6 +192,21 @@ public sealed record HeartbeatStatus
     {
         if (UserServices.Length > 0) json.WriteString("users", UserServices);
     }
+
+    private void WriteDisk(Utf8JsonWriter json)
+    {
+        if (Disk != DiskState.Working)
+            json.WriteString("disk", Disk switch { DiskState.Full => "full", DiskState.Stalled => "stalled", _ => "failed" });
+    }
+
+    // Whatever a later version calls a sick disk, it is a sick one.
+    private static DiskState DiskIn(JsonElement root) => Text(root, "disk") switch
+    {
+        "" => DiskState.Working,
+        "full" => DiskState.Full,
+        "stalled" => DiskState.Stalled,
+        _ => DiskState.Failed,
+    };
 
     private static string UserServicesIn(JsonElement root) =>
         root.TryGetProperty("users", out var users) && users.GetString() is { } text
@@ -244,6 +263,7 @@ public sealed record HeartbeatStatus
                     ? Printable(t)
                     : "",
                 UserServices = UserServicesIn(root),
+                Disk = DiskIn(root),
                 RoundTrips = Members(root, "roundTrips", Bounds.SiteCountMax, value => Math.Clamp(value.GetInt64(), 0, 3_600_000_000)),
             };
         }

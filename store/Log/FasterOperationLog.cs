@@ -1,3 +1,4 @@
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log.Segments;
 using FASTER.core;
@@ -21,6 +22,9 @@ public sealed class FasterOperationLog : IOperationLog
 
     /// <summary>Most appends that wait for room; further ones are refused.</summary>
     private const int LogAppendsWaitingMax = 8192;
+
+    /// <summary>Milliseconds between two questions to a full disk whether it has room again, while nobody appends.</summary>
+    private const int LogRoomRetryMs = 2_000;
 
     // A length before each record, and padding to 4 bytes after it.
     private const int FramingSize = 4 + 3;
@@ -48,12 +52,14 @@ public sealed class FasterOperationLog : IOperationLog
     private Task _commit = Task.CompletedTask;
     private bool _closed;
     private bool _isSlotDue;
+    private long _roomAskedAt;
 
+    private readonly TimeProvider _time;
     private readonly ITimer _slotTimer;
 
     private FasterOperationLog(ISegmentFiles files, OperationLogOptions options, OpenedLog opened, TimeProvider time)
     {
-        (_files, _options) = (files, options);
+        (_files, _options, _time) = (files, options, time);
         _slotTimer = time.CreateTimer(
             static log => ((FasterOperationLog)log!).KeepExtent(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         (_log, _device, _slots, Recovery) = (opened.Log, opened.Device, opened.Slots, opened.Recovery);
@@ -150,6 +156,21 @@ public sealed class FasterOperationLog : IOperationLog
         {
             var more = _room.More;
             lock (_gate) return _room.LeftAfter(_log.TailAddress) + more;
+        }
+    }
+
+    /// <summary>Returns whether the log has failed or is full, without waiting for the disk. A full log then looks for room.</summary>
+    public DiskState CheckDisk()
+    {
+        lock (_gate)
+        {
+            if (_closed) return DiskState.Working;
+            if (_failed.Task.IsCompleted) return DiskState.Failed;
+            if (!_room.IsFull(_log.TailAddress)) return DiskState.Working;
+            if (_time.GetElapsedTime(_roomAskedAt).TotalMilliseconds < LogRoomRetryMs) return DiskState.Full;
+            _roomAskedAt = _time.GetTimestamp();
+            Post();
+            return DiskState.Full;
         }
     }
 

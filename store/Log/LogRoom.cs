@@ -27,6 +27,9 @@ internal sealed class LogRoom
     /// <summary>Bytes for which segments can still be made. A disk may say that it has room, and give none: to this user, say.</summary>
     public long More => Volatile.Read(ref _isFull) ? 0 : _files.Room;
 
+    /// <summary>Whether nothing can begin, since the disk had no room for the last segment that was tried.</summary>
+    public bool IsFull(long tail) => Volatile.Read(ref _isFull) && !Has(RoomFor.Beginning, tail);
+
     /// <summary>Bytes between the end of the log and that of the last segment.</summary>
     public long LeftAfter(long tail) => Math.Max(0, Volatile.Read(ref _reservedUntil) - tail);
 
@@ -42,13 +45,14 @@ internal sealed class LogRoom
         var wished = needed + (_options.SegmentSize / 4);
         try
         {
-            Volatile.Write(ref _isFull, false);
             while (_reservedUntil < wished)
             {
                 var segment = (int)(_reservedUntil >> _options.SegmentSizeBits);
                 _files.Reserve(segment);
                 Volatile.Write(ref _reservedUntil, (segment + 1L) << _options.SegmentSizeBits);
             }
+
+            Volatile.Write(ref _isFull, false);
         }
         catch (IOException e) when (_reservedUntil < needed)
         {

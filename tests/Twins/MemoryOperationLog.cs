@@ -48,6 +48,10 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
         }
     }
 
+    /// <inheritdoc cref="FasterOperationLog.CheckDisk"/>
+    public DiskState CheckDisk() =>
+        _closed ? DiskState.Working : _failed ? DiskState.Failed : Room <= LeftBy(RoomFor.Beginning) ? DiskState.Full : DiskState.Working;
+
     /// <summary>Makes all that was appended durable.</summary>
     public void Sync() => Sync(long.MaxValue);
 

@@ -294,6 +294,14 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         Beat();
     }
 
+    /// <summary>Changes the state of this site's disk.</summary>
+    public void SetDisk(DiskState disk)
+    {
+        _own.SetDisk(disk);
+        Publish();
+        Beat();
+    }
+
     // A site that knows no other has nothing to tick. Links without streams do with two ticks at a time, which saves wake-ups.
     private void Pace()
     {

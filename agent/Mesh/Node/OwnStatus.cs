@@ -12,6 +12,7 @@ internal sealed class OwnStatus(MeshOptions options)
     private volatile SiteData _data = new(options.Incarnation, "");
     private volatile ImmutableDictionary<string, string> _services = options.Services;
     private volatile ImmutableDictionary<string, string> _troubles = ImmutableDictionary<string, string>.Empty;
+    private volatile DiskState _disk;
     private volatile bool _isDraining, _tellsUnlinked;
 
     private sealed record SiteData(string Incarnation, string SealingKey);
@@ -28,6 +29,8 @@ internal sealed class OwnStatus(MeshOptions options)
     public void SetServices(ImmutableDictionary<string, string> services) => _services = services;
 
     public void SetTroubles(ImmutableDictionary<string, string> troubles) => _troubles = troubles;
+
+    public void SetDisk(DiskState disk) => _disk = disk;
 
     /// <summary>The status for a heartbeat.</summary>
     /// <param name="sites">All sites, as this one knows them.</param>
@@ -50,6 +53,7 @@ internal sealed class OwnStatus(MeshOptions options)
             HeartbeatMaxMs = (int)options.HeartbeatMax.TotalMilliseconds,
             Away = unlinked,
             Unlinked = _tellsUnlinked ? unlinked : [],
+            Disk = _disk,
             Services = _services,
             Troubles = _troubles,
             RoundTrips = peers.Where(static site => site.RoundTrip is not null)
@@ -70,6 +74,7 @@ internal sealed class OwnStatus(MeshOptions options)
         HeardAt = now,
         RoundTrip = TimeSpan.Zero,
         RoundTripAt = now,
+        Disk = _disk,
         Services = _services,
         Troubles = _troubles,
         AgentVersion = options.AgentVersion,

@@ -102,6 +102,7 @@ internal sealed class Heartbeats(
                     Grant = PeerStatus.Allows.IsEmpty ? Grant.All : new Grant(PeerStatus.Allows),
                     Policy = PolicyOf(PeerStatus.Rules),
                     Relays = PeerStatus.Relays,
+                    Disk = PeerStatus.Disk,
                     Through = link.Through,
                     Rest = TimeSpan.FromMicroseconds(liveness.RestUs),
                     Heartbeat = TimeSpan.FromMilliseconds(AgreedMs),

@@ -69,6 +69,7 @@ internal sealed class MeshGroupTransport : IGroupTransport
         {
             IsAway = isAway,
             IsDraining = known.State == SiteState.Draining,
+            Disk = known.Disk,
             Delay = known.Delay,
             ShortestRoundTrip = known.ShortestRoundTrip,
         };

@@ -101,6 +101,7 @@ public sealed class DiskSegmentFiles : ISegmentFiles
     /// <inheritdoc/>
     public void Reserve(int segment)
     {
+        using var write = DiskWrites.OfProcess.Begin();
         var path = PathOf(segment);
         if (new FileInfo(path) is { Exists: true } found && found.Length == _segmentSize) return;
 
@@ -134,6 +135,7 @@ public sealed class DiskSegmentFiles : ISegmentFiles
     /// <inheritdoc/>
     public void Write(int segment, long offset, ReadOnlySpan<byte> bytes)
     {
+        using var write = DiskWrites.OfProcess.Begin();
         SafeFileHandle file;
         lock (_gate)
         {
@@ -176,6 +178,7 @@ public sealed class DiskSegmentFiles : ISegmentFiles
     /// <inheritdoc/>
     public void Remove(int segment)
     {
+        using var write = DiskWrites.OfProcess.Begin();
         lock (_gate)
         {
             // A read of the segment that is under way keeps its handle until it is done.
@@ -189,6 +192,7 @@ public sealed class DiskSegmentFiles : ISegmentFiles
     /// <inheritdoc/>
     public void WriteSlot(int slot, ReadOnlySpan<byte> bytes)
     {
+        using var write = DiskWrites.OfProcess.Begin();
         RandomAccess.Write(_slots, bytes[..ISegmentFiles.SlotSize], slot * SlotDistance);
         LinuxFile.SyncData(_slots);
     }

@@ -1,3 +1,5 @@
+using Cheops.Store;
+
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>How a site's disk treats durable writes. A healthy one adds no step and draws no chance, so kept seeds stay.</summary>
@@ -9,6 +11,9 @@ internal sealed class DiskCondition(TimeProvider clock, Random chance)
 
     /// <summary>Null while the disk is healthy.</summary>
     public Ailment? Ailment { get; private set; }
+
+    /// <summary>The writes that the agent which runs now waits for.</summary>
+    public DiskWrites Writes { get; set; } = new();
 
     /// <summary>Whether a write has failed since the agent's start.</summary>
     public bool HasFailed { get; set; }
@@ -27,9 +32,11 @@ internal sealed class DiskCondition(TimeProvider clock, Random chance)
     /// <summary>Waits as long as the ailment delays one sync. Returns whether the sync succeeds.</summary>
     public async ValueTask<bool> SyncAsync()
     {
+        using var write = Writes.BeginSync();
         if (Ailment == Worlds.Ailment.Slow) await Task.Delay(TimeSpan.FromMilliseconds(chance.Next(SlowMinMs, SlowMaxMs)), clock);
         while (Ailment == Worlds.Ailment.Hanging) await _healed.Task;
         HasFailed |= Ailment == Worlds.Ailment.Failing;
+        if (Ailment == Worlds.Ailment.Failing) write.Fail();
         return Ailment != Worlds.Ailment.Failing;
     }
 
@@ -37,7 +44,7 @@ internal sealed class DiskCondition(TimeProvider clock, Random chance)
     /// <exception cref="IOException">The disk hangs or fails.</exception>
     public T Admit<T>(T content)
     {
-        HasFailed |= Ailment == Worlds.Ailment.Failing;
+        if (Ailment != Worlds.Ailment.Slow) _ = SyncAsync().AsTask();
         return TakesNoWrite ? throw new IOException("Input/output error") : content;
     }
 }

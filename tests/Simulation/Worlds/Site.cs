@@ -237,6 +237,7 @@ internal sealed partial class Site
         private readonly Random _chance;
         private readonly List<Channel> _channels = [];
         private MeshNode? _mesh;
+        private Cheops.Store.DiskWatch? _diskHealth;
         private Deadlines? _deadlines;
         private ServerContext? _context;
 
@@ -267,6 +268,7 @@ internal sealed partial class Site
         public async Task StartAsync()
         {
             var name = _site.Name;
+            var watch = _diskHealth = _site._disk.Watch(Clock);
             var log = _site._disk.Open();
             var incarnation = $"{_site._disk.Renewals + 1} of {name}";
             _deadlines = new Deadlines(Clock);
@@ -288,6 +290,7 @@ internal sealed partial class Site
                 Clock,
                 Warn)
             { StreamHandler = ServeLinkAsync };
+            watch.Changed += () => _mesh.SetDisk(watch.State);
             if (_world.Vaults is { } vaults) _mesh.SetPolicy(vaults.PolicyOf(name));
             if (_world.Tills is { } tills) _mesh.SetPolicy(tills.PolicyOf(name));
             seal.Changed = () => _mesh.SetData(incarnation, seal.PublicKey);
@@ -360,7 +363,7 @@ internal sealed partial class Site
             var transport = _world.LeaderLosses.Wrap(new MeshGroupTransport(_site.Name, incarnation, _mesh!, static () => []), Life);
             _site.Host = new GroupHost(
                 log.Log, log.Groups, transport, founding => RecordedGroups.Record(machines(founding), founding, LogOf(founding.Id)),
-                log.Retention, Clock, _chance, _world.GroupOptions, _site._isCopy, SeededElection.With(Clock, _chance));
+                log.Retention, Clock, _chance, _world.GroupOptions, _site._isCopy, SeededElection.With(Clock, _chance), _diskHealth);
             return new RecordedGroups(_site.Host, LogOf);
         }
 

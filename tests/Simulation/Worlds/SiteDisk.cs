@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
+using Cheops.Store;
 using Cheops.Store.Log;
 using Cheops.Tests.Simulation.Fleets;
 using Cheops.Tests.Twins;
@@ -27,6 +28,7 @@ internal sealed class SiteDisk(World world, Random chance, DiskCondition conditi
     private MemoryOperationLog? _merges;
     private byte[]? _keyring;
     private KeyHistory? _keys;
+    private DiskWatch? _watch;
     private int _starts;
     private bool _isFull;
     private bool _isDamaged;
@@ -60,6 +62,14 @@ internal sealed class SiteDisk(World world, Random chance, DiskCondition conditi
 
     /// <summary>The file with the open incidents.</summary>
     public string Incidents { get; set; } = "";
+
+    /// <summary>Makes what watches the disk for one start of an agent, before anything is opened.</summary>
+    public DiskWatch Watch(TimeProvider agentsClock)
+    {
+        _watch = new DiskWatch(condition.Writes = new(), agentsClock);
+        _watch.Add(() => _log?.CheckDisk() ?? DiskState.Working);
+        return _watch;
+    }
 
     /// <summary>Opens the log as <see cref="Agent.Hosting.ReplicationStores"/> does, for as long as the agent lives.</summary>
     public OpenedLog Open()
@@ -120,6 +130,7 @@ internal sealed class SiteDisk(World world, Random chance, DiskCondition conditi
         {
             _merges = _merges?.Crash(chance, visit) ?? new MemoryOperationLog(syncsByItself: false);
             Fill(_isFull);
+            _watch?.Add(_merges.CheckDisk);
             return new SyncedLog(_merges, _clock, chance, condition);
         }
     }
@@ -131,6 +142,7 @@ internal sealed class SiteDisk(World world, Random chance, DiskCondition conditi
         Table.Capacity = isFull ? Table.DiskBytes : long.MaxValue;
         if (_log is not null) _log.Capacity = isFull ? _log.DiskBytes : long.MaxValue;
         if (_merges is not null) _merges.Capacity = isFull ? _merges.DiskBytes : long.MaxValue;
+        _watch?.Wake();
     }
 
     public void Sicken(Ailment ailment)
@@ -150,6 +162,8 @@ internal sealed class SiteDisk(World world, Random chance, DiskCondition conditi
     {
         _log?.Fail();
         _merges?.Fail();
+        _watch?.Dispose();
+        _watch = null;
         _starts++;
         condition.HasFailed = false;
         _isDamaged |= loss is DataLoss.Table or DataLoss.EndOfLog;

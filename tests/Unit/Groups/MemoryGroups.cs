@@ -11,6 +11,7 @@ internal sealed class MemoryGroups(TimeProvider time, int seed, ElectionFactory 
     private readonly Random _chance = new(seed);
     private readonly Dictionary<string, MemoryOperationLog> _logs = [];
     private readonly Dictionary<string, string> _incarnations = [];
+    private readonly Dictionary<string, MemoryDiskHealth> _disks = [];
     private readonly HashSet<string> _copies = [];
     private readonly HashSet<string> _sites = [];
     private readonly HashSet<string> _cutOff = [];
@@ -46,10 +47,13 @@ internal sealed class MemoryGroups(TimeProvider time, int seed, ElectionFactory 
         var transport = Network.Join(site, incarnation);
         var host = new GroupHost(
             _logs[site], recovery, transport, machines, new LogRetention(), time, new Random(_chance.Next()), Options,
-            isCopy: _copies.Remove(site), elections);
+            isCopy: _copies.Remove(site), elections, DiskOf(site));
         host.Closing.Register(() => Network.Leave(transport));
         return host;
     }
+
+    /// <summary>What a site's host is told of its disk.</summary>
+    public MemoryDiskHealth DiskOf(string site) => _disks.TryGetValue(site, out var disk) ? disk : _disks[site] = new();
 
     /// <summary>The power of a site goes: nothing more reaches its log or the other sites.</summary>
     public void Crash(string site)

@@ -1,0 +1,121 @@
+using System.Collections.Immutable;
+using Cheops.Proto;
+
+namespace Cheops.Store;
+
+/// <summary>
+/// Finds the state of a site's disk from the writes that the agent makes anyway. It writes nothing, and its timer runs only while something
+/// is written or the disk is full.
+/// </summary>
+public sealed class DiskWatch : IDiskHealth, IDisposable
+{
+    /// <summary>A disk is stalled when a write has waited this long, and no sync has ended meanwhile.</summary>
+    public static readonly TimeSpan StallTime = TimeSpan.FromSeconds(5);
+
+    /// <summary>A full disk works again when it has had room for this long. The log frees and takes the last room by turns.</summary>
+    public static readonly TimeSpan RoomTime = TimeSpan.FromSeconds(3);
+
+    private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(250);
+
+    private readonly DiskWrites _writes;
+    private readonly TimeProvider _time;
+    private readonly ITimer _timer;
+    private ImmutableArray<Func<DiskState>> _stores = [];
+    private volatile DiskState _state;
+    private int _isTicking;
+
+    // Only the tick uses these, and one tick runs at a time.
+    private (long Begun, long Oldest, long Syncs) _seen;
+    private long _tickedAt;
+    private TimeSpan _waited;
+    private TimeSpan _roomLeftToProve;
+    private bool _isStalled;
+
+    /// <summary>Begins to watch.</summary>
+    public DiskWatch(DiskWrites writes, TimeProvider time)
+    {
+        (_writes, _time) = (writes, time);
+        _timer = time.CreateTimer(static watch => ((DiskWatch)watch!).OnTick(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        writes.Began += Wake;
+    }
+
+    /// <inheritdoc/>
+    public DiskState State => _state;
+
+    /// <inheritdoc/>
+    public event Action? Changed;
+
+    /// <summary>Adds a store that knows when it is full or has failed.</summary>
+    /// <param name="state">Returns that, without waiting for the disk.</param>
+    public void Add(Func<DiskState> state)
+    {
+        ImmutableInterlocked.Update(ref _stores, stores => stores.Add(state));
+        Wake();
+    }
+
+    /// <summary>Has the state looked at soon. Every write does that.</summary>
+    public void Wake()
+    {
+        if (Interlocked.Exchange(ref _isTicking, 1) == 0) TickLater();
+    }
+
+    private void TickLater()
+    {
+        _tickedAt = _time.GetTimestamp();
+        _timer.Change(Tick, Timeout.InfiniteTimeSpan);
+    }
+
+    private void OnTick()
+    {
+        // A tick that comes late shows that the agent was paused or starved, and its writing thread with it.
+        var passed = TimeSpan.FromTicks(Math.Min(_time.GetElapsedTime(_tickedAt).Ticks, 2 * Tick.Ticks));
+        var now = _writes.Now;
+        var isQuiet = now == _seen && now.Oldest == 0;
+        JudgeWrites(now, passed);
+        var state = Judge(passed);
+        if (state != _state)
+        {
+            _state = state;
+            Changed?.Invoke();
+        }
+
+        if (!isQuiet || state is DiskState.Full or DiskState.Stalled)
+        {
+            TickLater();
+            return;
+        }
+
+        Interlocked.Exchange(ref _isTicking, 0);
+        if (_writes.Now != now) Wake();
+    }
+
+    private void JudgeWrites((long Begun, long Oldest, long Syncs) now, TimeSpan passed)
+    {
+        var hasMoved = now.Oldest == 0 || now.Oldest != _seen.Oldest || now.Syncs != _seen.Syncs;
+
+        // A disk whose every write takes too long stays stalled between them.
+        if (hasMoved && (now.Oldest == 0 || _waited < StallTime)) _isStalled = false;
+        _waited = hasMoved ? TimeSpan.Zero : _waited + passed;
+        _isStalled |= _waited >= StallTime;
+        _seen = now;
+    }
+
+    private DiskState Judge(TimeSpan passed)
+    {
+        var worst = _writes.HasLastSyncFailed ? DiskState.Failed : DiskState.Working;
+        foreach (var store in _stores) worst = (DiskState)Math.Max((int)worst, (int)store());
+        if (worst == DiskState.Full) _roomLeftToProve = RoomTime;
+        else if (_roomLeftToProve > TimeSpan.Zero) _roomLeftToProve -= passed;
+        return worst == DiskState.Failed ? worst
+            : _isStalled ? DiskState.Stalled
+            : _roomLeftToProve > TimeSpan.Zero ? DiskState.Full
+            : DiskState.Working;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        _writes.Began -= Wake;
+        _timer.Dispose();
+    }
+}

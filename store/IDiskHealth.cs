@@ -1,0 +1,27 @@
+using Cheops.Proto;
+
+namespace Cheops.Store;
+
+/// <summary>The state of this site's disk. Asking never touches the disk.</summary>
+public interface IDiskHealth
+{
+    /// <summary>A disk that nobody watches, and that counts as working.</summary>
+    static IDiskHealth Unwatched { get; } = new UnwatchedDisk();
+
+    /// <summary>The state now.</summary>
+    DiskState State { get; }
+
+    /// <summary>Raised after each change of <see cref="State"/>, with no lock held. A handler must not block.</summary>
+    event Action? Changed;
+
+    private sealed class UnwatchedDisk : IDiskHealth
+    {
+        public DiskState State => DiskState.Working;
+
+        public event Action? Changed
+        {
+            add { }
+            remove { }
+        }
+    }
+}
