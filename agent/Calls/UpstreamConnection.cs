@@ -41,6 +41,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     private bool _signedIn;
     private OwnConnection? _own;
     private ConnectionLife _life;
+    private AwaitedHeads.Batch? _batch;
     private volatile bool _sent;
 
     internal UpstreamConnection(Channel channel, Deadlines deadlines)
@@ -106,6 +107,9 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     /// <summary>What Host says when the client names none; empty when another site's agent is to decide.</summary>
     internal byte[] DefaultHost { get; init; } = [];
 
+    /// <summary>Counts its requests' waits; null where nobody watches them.</summary>
+    internal AwaitedHeads? Heads { get; init; }
+
     /// <summary>Who has it while it waits for another request, and drops it when something comes instead; null when nobody does.</summary>
     internal IConnectionKeeper? Keeper { private get; set; }
 
@@ -145,6 +149,12 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
         _signedIn |= signsIn;
         _offeredUpgradeWithBody = offersUpgradeWithBody;
         Answer.RequestMethod = method;
+        _batch = Heads?.Begin();
+    }
+
+    private void EndWait(bool isHeard)
+    {
+        if (Interlocked.Exchange(ref _batch, null) is { } batch) Heads!.End(batch, isHeard);
     }
 
     /// <summary>Takes what was read towards the answer's head.</summary>
@@ -164,6 +174,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
 
         Input.AdvanceTo(read.Buffer.GetPosition(consumed));
         if (Answer.IsInterim) return HeadStep.Interim;
+        EndWait(isHeard: true);
         Body.Begin(Answer.Framing, Answer.ContentLength);
         return HeadStep.Head;
     }
@@ -260,6 +271,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     {
         Keeper = null;
         Call.End();
+        EndWait(isHeard: false);
         if (!IsExchanged || !_channel.TryConclude()) _channel.Abort();
         EndOwnTurn()?.Leave();
 

@@ -69,6 +69,14 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         }
     }
 
+    /// <summary>The requests that wait for a connection or a response head.</summary>
+    internal AwaitedHeads Heads { get; } = new();
+
+    /// <summary>Makes a connection for a probe, which counts nowhere and never joins the pool.</summary>
+    /// <exception cref="IOException">The instance was not reached.</exception>
+    internal async ValueTask<UpstreamConnection> OpenUncountedAsync(CancellationToken cancellation) =>
+        new(await _connect(asFrontProxy: false, cancellation), _deadlines);
+
     internal void NoteRetry() => Interlocked.Increment(ref _retried);
 
     /// <summary>Takes a connection that waits, or makes one, for a request of the agent's own.</summary>
@@ -166,11 +174,13 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
     private async ValueTask<UpstreamConnection> OpenAsync(bool asFrontProxy)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.ConnectTimeMaxMs), _time);
+        var batch = Heads.Begin();
+        Channel? channel = null;
         try
         {
-            var channel = await _connect(asFrontProxy, limit.Token);
+            channel = await _connect(asFrontProxy, limit.Token);
             Interlocked.Increment(ref _opened);
-            return new UpstreamConnection(channel, _deadlines) { DefaultHost = DefaultHost, Life = new ConnectionLife(_deadlines.NowMs) };
+            return new(channel, _deadlines) { DefaultHost = DefaultHost, Life = new ConnectionLife(_deadlines.NowMs), Heads = Heads };
         }
         catch (OperationCanceledException e)
         {
@@ -181,6 +191,10 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         {
             Interlocked.Increment(ref _failed);
             throw;
+        }
+        finally
+        {
+            Heads.End(batch, isHeard: channel is null ? false : null);
         }
     }
 

@@ -129,8 +129,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _credentials = SiteCredentials.Make(() => _settings, _deadlines, context.Time);
         _versions = new VersionWatch(
             _services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);
-        _watch = new ServiceWatch(
-            _services.Values, service => _connectors[service].ConnectAsync, client, context.CoarseTime, _mesh.Node.SetTroubles);
+        _watch = new ServiceWatch(_services.Values, context.CoarseTime, _mesh.Node.SetTroubles);
         _tracing = _settings.Tracing is { } traces ? new AgentTracing(context, traces, _deadlines) : null;
         _listeners = new AgentListeners(context, () => _settings, _deadlines, _profiles, _services, _handler, Warn)
         {

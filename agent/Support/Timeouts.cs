@@ -45,8 +45,8 @@ public static class Timeouts
     /// <summary>How long a site that a handover leaves out tries to delete its replica, in milliseconds.</summary>
     private const int HandoverDeletionMaxMs = 3_000;
 
-    /// <summary>Milliseconds within which a service must take a connection, or answer when none of its requests ends.</summary>
-    internal const int ServiceLookTimeMaxMs = 2_000;
+    /// <summary>Milliseconds within which a service must take a connection, and respond to a probe or to any other request.</summary>
+    internal const int ServiceLookTimeMaxMs = 3_000;
 
     /// <summary>How long an address that refuses connections is tried, since the server behind it may be restarting.</summary>
     internal const int ServerRestartMaxMs = 4_000;
