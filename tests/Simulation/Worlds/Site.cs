@@ -264,6 +264,8 @@ internal sealed partial class Site
 
         public IncidentBook? Incidents { get; private set; }
 
+        private ServiceWatch? Watch { get; set; }
+
         // As Hosting/Agent composes it.
         public async Task StartAsync()
         {
@@ -356,6 +358,10 @@ internal sealed partial class Site
             _mesh.HoldsReplicants = () => Replication.Index.Any && !Replication.Fleets.Site.Any;
             _mesh.Start();
             Replication.BeginServing();
+
+            // Its probes would change the traces of the other worlds' kept seeds.
+            if (_world.Scenario.Steps.Any(static step => step is Sickness))
+                (Watch = new(services.Values, Clock, _mesh.SetTroubles)).Start();
         }
 
         private RecordedGroups OpenGroups(OpenedLog log, string incarnation, Func<GroupFounding, IGroupMachine> machines)

@@ -56,6 +56,7 @@ public sealed class ServiceWatchTests : IAsyncDisposable
         if (target == "/" && _closesOnProbe) return;
         await _work(target);
         await channel.Output.WriteAsync(Encoding.ASCII.GetBytes(SimulatedSites.Answer(404, "")));
+        await RawHttp.ReadAsync(channel);
     }
 
     // As replication sends it: no listener counts it.
