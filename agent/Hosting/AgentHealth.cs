@@ -19,15 +19,14 @@ internal sealed partial class AgentHealth(
     : IAsyncDisposable
 {
     /// <summary>Pause between two evaluations of the alerts for the log.</summary>
-    private const int AlertPauseMs = 5_000;
+    public const int AlertPauseMs = 5_000;
 
     /// <summary>A site that was not heard for longer is never shown as up.</summary>
     public static readonly TimeSpan SilentAfter =
         TimeSpan.FromMilliseconds((Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1)) + Timeouts.LinkSlackMs);
 
     private readonly ILogger _log = context.Log.CreateLogger("alerts");
-    private readonly LocalService[] _services = [.. services.OrderBy(static service => service.Name, StringComparer.Ordinal)];
-    private readonly Dictionary<string, ErrorStreak> _streaks = [];
+    private readonly ServiceStreaks _streaks = new(services, context.Time);
     private volatile List<CertificateEnd> _configured = [];
     private ITimer? _timer;
 
@@ -44,7 +43,7 @@ internal sealed partial class AgentHealth(
     {
         Readiness = agent.Readiness,
         Sites = agent.Sites,
-        Services = Array.ConvertAll(_services, VitalsOf),
+        Services = _streaks.Read(),
         Disk = DiskOf(context.Data.Path),
         Certificates = [.. _configured, .. membership.Members.CertificateEnds()],
 
@@ -104,22 +103,6 @@ internal sealed partial class AgentHealth(
         if (mark.IsSet && mark.IsOutdated(context.Settings))
             return "the rules of 'cheops redirect install' do not match the agent's CHEOPS_SERVICES";
         return mark.IsSet && RedirectProbe.FindFailure(agent.Site) is var failure && (failure.Length == 0 || mark.IsSet) ? failure : null;
-    }
-
-    private ServiceVitals VitalsOf(LocalService service)
-    {
-        lock (_streaks)
-        {
-            var (errors, others) = (0L, 0L);
-            foreach (var series in service.Sent?.Durations.All ?? [])
-            {
-                if (ErrorStreak.IsError(series.Status)) errors += series.Count;
-                else if (series.Status is > 0 and < 500) others += series.Count;
-            }
-
-            var streak = _streaks.GetValueOrDefault(service.Name) ?? (_streaks[service.Name] = new());
-            return new(service.Name, streak.Observe(errors, others, context.Time.GetElapsedTime(0)));
-        }
     }
 
     private static DiskSpace? DiskOf(string directory)

@@ -12,7 +12,7 @@ internal sealed class LedgerAdministrator(World world, Ledgers ledgers, AccountM
 
     private readonly Random _chance = world.ChanceFor("administrator");
 
-    private string Struck => ledgers.Plan.Struck;
+    private string Struck => ledgers.Plan.Struck ?? world.Sicknesses.Spells.LastOrDefault()?.Site ?? world.Scenario.Sites[0];
 
     /// <summary>Whether any site lists an unfinished operation.</summary>
     public bool SeesOperations => world.Present.Any(site => Commands.List(site, "operations").Length > 0);

@@ -19,8 +19,10 @@ internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover m
         if (world.SiteNamed(post.Site).Replication is null) return false;
         if (post.Booking == Booking.Open) return true;
         var earlier = ledgers.Postings.FindAll(posting => posting.Account == post.Account);
-        var isBusy = post.Booking == Booking.Set && earlier.Exists(one =>
-            one.Booking == Booking.Set && one.Field == post.Field && one.AnsweredAtMs >= world.NowMs - 1);
+
+        // Each field has one client. Beside sick sites each site has its own, so that one who waits keeps no other from asking.
+        var isBusy = post.Booking == Booking.Set && earlier.Exists(one => (one.Site == post.Site || !ledgers.Plan.HasSickSites)
+            && one.Booking == Booking.Set && one.Field == post.Field && one.AnsweredAtMs >= world.NowMs - 1);
         if (isBusy || earlier.Exists(one => one.Booking == Booking.Close)) return false;
         if (!ledgers.Paths.TryGetValue(post.Account, out var path) || !mover.SurelyAt(post.Account).Contains(post.Site)) return false;
 
@@ -44,6 +46,8 @@ internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover m
         (posting.Told, posting.AnsweredAtMs) = (Clients.ToldBy(response), world.NowMs);
         world.Tell(post.Site, post.Account, $"the client of {post.Number} {Clients.Describe(response)} {response?.Field("Warning")}");
         if (response is null) return;
+        (posting.Status, posting.IsAgentsError) = (response.Status, response.Body.Contains("\"retrySafe\"", StringComparison.Ordinal));
+        if (post.Booking == Booking.ReadFirst) return;
         if (post.Booking == Booking.Read) NoteRead(posting, response);
         else if (posting.Told == Told.Accepted) NoteWrite(posting, response);
     }
@@ -62,6 +66,17 @@ internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover m
         (write.Told, write.IsSilentlyLocal) = (Told.Nothing, response.Field("Warning") is null);
     }
 
+    private string ScopeOf(Post post, Account account) => post.Booking switch
+    {
+        Booking.SetOwn => $"only({post.Site})",
+
+        // The site that was sick last comes first.
+        Booking.ReadFirst => string.Join("; ", account.Sites.OrderBy(site => site != world.Sicknesses.Spells.LastOrDefault()?.Site)),
+        _ when post.Booking == Booking.Open || (post.NamesSites && !mover.IsMoved(account.Name)) =>
+            string.Join($" {account.Operator} ", account.Sites),
+        _ => "",
+    };
+
     private byte[] RequestOf(Post post)
     {
         var (account, path) = (ledgers.Plan[post.Account], ledgers.Paths.GetValueOrDefault(post.Account));
@@ -69,14 +84,13 @@ internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover m
         {
             Booking.Open => ("POST", Ledgers.Accounts, $"\"name\":\"{account.Name}\",{Spec([.. Account.Fields, Account.Fixed])}"),
             Booking.Set => ("PATCH", path, Spec(post.Field)),
+            Booking.Put => ("PUT", path, $"\"name\":\"{account.Name}\",{Spec([.. Account.Fields, Account.Fixed])}"),
             Booking.SetOwn => ("PATCH", path, Spec(Account.Own)),
             Booking.Add => ("POST", $"{path}/add", $"\"entry\":{post.Number}"),
             Booking.Close => ("DELETE", path, ""),
             _ => ("GET", path, ""),
         };
-        var namesSites = post.Booking == Booking.Open || (post.NamesSites && !mover.IsMoved(account.Name));
-        var scope = post.Booking == Booking.SetOwn ? $"only({post.Site})"
-            : namesSites ? string.Join($" {account.Operator} ", account.Sites) : "";
+        var scope = ScopeOf(post, account);
         List<(string, string)> fields =
         [
             ("Host", Ledgers.Service), ("Connection", "close"), ("X-Operation", $"{post.Number}"), ("X-Thing", account.Name),

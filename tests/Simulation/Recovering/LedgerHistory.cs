@@ -19,6 +19,12 @@ internal enum Booking
 
     Close,
     Read,
+
+    /// <summary>Replaces the account by one whose fields all have the request's number.</summary>
+    Put,
+
+    /// <summary>Reads with <c>;</c>.</summary>
+    ReadFirst,
 }
 
 /// <summary>A resource of the <see cref="Ledgers"/>, with the sites that it is opened at.</summary>
@@ -33,7 +39,7 @@ internal sealed record Account(string Name, string Operator, ImmutableArray<stri
     /// <summary>The field that a site may have for itself.</summary>
     public const string Own = "own";
 
-    /// <summary>The fields that clients set. Each has one client, which waits for its response before it sets the field again.</summary>
+    /// <summary>The fields that clients set. A client waits for its response before it sets a field again.</summary>
     public static ImmutableArray<string> Fields { get; } = ["a", "b", Seats];
 
     public static string EntryOf(int number) => $"entry{number}";
@@ -45,6 +51,12 @@ internal sealed record Posting(int Number, string Account, string Site, Booking 
     public Told Told { get; set; }
 
     public long AnsweredAtMs { get; set; } = long.MaxValue;
+
+    /// <summary>The status of its response; 0 for none.</summary>
+    public int Status { get; set; }
+
+    /// <summary>Whether the response is an error of an agent, and not of a service.</summary>
+    public bool IsAgentsError { get; set; }
 
     /// <summary>Whether its response has named no replicas, and had no warning.</summary>
     public bool IsSilentlyLocal { get; set; }

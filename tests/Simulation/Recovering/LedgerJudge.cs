@@ -88,10 +88,12 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
     // A request without a response may take effect at any time.
     private bool MayShow(string field, long value) => WritesOf(field).FirstOrDefault(write => write.Number == value) is { } shown
         && (shown.Told == Told.Nothing
-            || (shown.Told == Told.Accepted && !WritesOf(field).SkipWhile(one => one != shown).Skip(1).Any(IsSure)));
+            || (shown.Told == Told.Accepted && !WritesOf(field).Any(later => Follows(later, shown) && IsSure(later))));
+
+    private static bool Follows(Posting later, Posting earlier) => later != earlier && later.AtMs >= earlier.AnsweredAtMs;
 
     private IEnumerable<Posting> WritesOf(string field) =>
-        _postings.Where(posting => posting.Booking == Booking.Open || (posting.Booking == Booking.Set && posting.Field == field));
+        _postings.Where(one => one.Booking is Booking.Open or Booking.Put || (one.Booking == Booking.Set && one.Field == field));
 
     // Only &~ acknowledges what no other site has, and only &~ has conflicts.
     private bool IsSure(Posting posting) => posting.Told == Told.Accepted && !(account.Operator == "&~"
@@ -127,7 +129,7 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
         where account.Operator == "&&" && read is { Booking: Booking.Read, Told: Told.Accepted }
         let before = WritesOf(read.Field).Where(write => write.Told == Told.Accepted && write.AnsweredAtMs < read.AtMs).ToList()
         where read.Seen is { } seen
-            ? before.SkipLast(1).Any(write => write.Number == seen)
+            ? before.Exists(write => write.Number == seen && before.Exists(later => Follows(later, write)))
             : before.Count > 0 && !Closings.Any(closing => closing.AtMs <= read.AnsweredAtMs) && !FollowsBypass(read)
         select $"{read.Number} has read {(object?)read.Seen ?? "nothing"} in {read.Field} at {read.Site}, after {before[^1].Number}";
 

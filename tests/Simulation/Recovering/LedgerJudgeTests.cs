@@ -63,6 +63,25 @@ public sealed class LedgerJudgeTests
         Assert.Equal(broken, FirstOf(JudgeOf("&", Found($"{Right} a={atA}", $"{Right} a={atB}")).Judge()));
     }
 
+    [Theory]
+    [InlineData(24, 2, "")]
+    [InlineData(24, 4, "")]
+    [InlineData(26, 2, LedgerJudge.Kept)]
+    public void Of_two_writes_either_may_show_only_if_they_overlap(int atMs, int shown, string broken)
+    {
+        _postings.Add(new(4, "account1", "B", Booking.Set, "a", atMs) { Told = Told.Accepted, AnsweredAtMs = 45 });
+        Assert.Equal(broken, FirstOf(JudgeOf("&", Found($"{Right} a={shown}", $"{Right} a={shown}")).Judge()));
+    }
+
+    [Theory]
+    [InlineData("a=4 b=4 seats=4 fixed=4", "")]
+    [InlineData("a=4 b=1 seats=4 fixed=4", LedgerJudge.Kept)]
+    public void A_put_writes_every_field(string held, string broken)
+    {
+        Post(Booking.Put);
+        Assert.Equal(broken, FirstOf(JudgeOf("&", Found($"{Right} {held}", $"{Right} {held}")).Judge()));
+    }
+
     [Fact]
     public void An_entry_that_was_refused_is_found()
     {

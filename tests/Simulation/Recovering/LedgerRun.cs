@@ -1,4 +1,5 @@
 using Cheops.Proto;
+using Cheops.Tests.Simulation.Ailing;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Worlds;
 
@@ -7,6 +8,7 @@ namespace Cheops.Tests.Simulation.Recovering;
 /// <summary>
 /// A world of recovery: 1. clients write while a site meets its fault; 2. whatever is wrong must be told; 3. a person repairs the site as
 /// the manual says, and all must be right; 4. a change from each site must reach all.
+/// Where sites were sick, <see cref="SickRun"/> judges first.
 /// </summary>
 internal sealed class LedgerRun
 {
@@ -33,7 +35,10 @@ internal sealed class LedgerRun
 
     public Outcome Run()
     {
+        var sick = _ledgers.Plan.HasSickSites ? new SickRun(_world, _ledgers, _clients) : null;
+        sick?.Watch();
         _world.Play(Carry);
+        sick?.Judge();
         _ledgers.AreWritten = false;
         foreach (var phase in (Action[])[JudgeUnrepaired, Repair, GoOn])
         {

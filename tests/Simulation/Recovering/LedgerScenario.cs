@@ -19,9 +19,9 @@ internal sealed record Drift(int AtMs, string Account, string Site, bool Deletes
 
 /// <summary>The accounts of a world of recovery: each operator has some, and one site meets a grave fault while clients write.</summary>
 /// <param name="Accounts">The accounts.</param>
-/// <param name="Struck">The site that meets the fault.</param>
+/// <param name="Struck">The site that meets the fault; null in a world whose sites are sick instead.</param>
 /// <param name="CountsIds">Whether the service chooses ids. Otherwise an account's name is its id.</param>
-internal sealed record LedgerScenario(ImmutableArray<Account> Accounts, string Struck, bool CountsIds)
+internal sealed record LedgerScenario(ImmutableArray<Account> Accounts, string? Struck, bool CountsIds)
 {
     private const int FirstNumber = 1_001, SavedMs = 5_000, StruckMs = 12_000, LengthMs = 36_000;
 
@@ -33,6 +33,8 @@ internal sealed record LedgerScenario(ImmutableArray<Account> Accounts, string S
     /// <summary>The grave faults. Successive seeds take them in turn.</summary>
     public static ImmutableArray<Fault> Faults { get; } =
         [Fault.LostDisk, Fault.DiskImage, Fault.LogSnapshot, Fault.Backup, Fault.Move, Fault.Join, Fault.Repair];
+
+    public bool HasSickSites => Struck is null;
 
     public Account this[string name] => Accounts.First(account => account.Name == name);
 

@@ -34,6 +34,9 @@ internal sealed class Ledgers
 
     public List<Posting> Postings { get; } = [];
 
+    /// <summary>When a site's service has first executed an action.</summary>
+    public Dictionary<(string Site, int Request), long> AddedAtMs { get; } = [];
+
     /// <summary>The path of each account whose client was told it.</summary>
     public Dictionary<string, string> Paths { get; } = [];
 
@@ -100,6 +103,7 @@ internal sealed class Ledgers
         if (method == "GET" && response.Item1 == 200) return response;
         if (response.Item1 < 300 && int.TryParse(asked.Field("X-Operation"), CultureInfo.InvariantCulture, out var request))
             _everHeld.Add((site, request));
+        if (response.Item1 < 300 && sent["entry"] is { } added) AddedAtMs.TryAdd((site, (int)added), _world.NowMs);
         var name = row?.Name ?? (string?)sent["name"] ?? asked.Field("X-Thing");
         _world.Tell(site, name, $"its ledger answers {response.Item1}: {method} {target} {asked.Body}");
         return response;

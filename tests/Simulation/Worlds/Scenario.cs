@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Tests.Simulation.Ailing;
 using Cheops.Tests.Simulation.Fleets;
 using Cheops.Tests.Simulation.Merging;
 using Cheops.Tests.Simulation.Recovering;
@@ -123,6 +124,9 @@ internal sealed record Wishes
 
     /// <summary>Whether it is a world of a fleet.</summary>
     public bool Fleets { get; init; }
+
+    /// <summary>Whether it is a world in which one site at a time is sick. With <see cref="Fleets"/>, sites of the fleet are.</summary>
+    public bool Sick { get; init; }
 
     /// <summary>Whether what <see cref="Extras"/> adds is there: not in seeds that were kept before it was.</summary>
     public bool HasExtras { get; init; } = true;
@@ -252,6 +256,7 @@ internal sealed record Scenario
     public static Scenario Of(int seed, Wishes wishes)
     {
         if (wishes.Recovery) return LedgerScenario.Of(seed, wishes);
+        if (wishes.Sick) return wishes.Fleets ? SickScenario.AddTo(FleetScenario.Of(seed, wishes)) : SickScenario.Of(seed, wishes);
         if (wishes.Fleets) return FleetScenario.Of(seed, wishes);
         if (wishes.Mixed) return MixedScenario.Of(seed, wishes);
         if (wishes.Merges) return MergeScenario.Of(seed, wishes);

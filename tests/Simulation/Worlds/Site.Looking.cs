@@ -85,11 +85,12 @@ internal sealed partial class Site
     {
         private readonly Dictionary<GroupId, SiteLog> _logs = [];
         private AgentApi? _looks;
+        private SiteHealth? _health;
 
         public RecordedGroups? Groups { get; private set; }
 
-        public AgentApi Looks =>
-            _looks ??= new AgentApi(this, Clock, TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1)), Api!);
+        public AgentApi Looks => _looks ??= new AgentApi(
+            this, Clock, TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1)), _health!.Api, Api!);
 
         public bool Hears(string site) => _mesh!.Sites.Any(known => known.Name == site && known.State == SiteState.Up);
 

@@ -355,6 +355,8 @@ internal sealed partial class Site
             _context = new ServerContext(handler, _deadlines, new InterceptionCounters(), Clock, name,
                 Encoding.ASCII.GetBytes($"Cheops-Site: {name}\r\nVia: 1.1 {name}\r\n"), this);
             Api = Replication.Api;
+            _health = new SiteHealth(this, Replication, services.Values, Clock);
+            if (_world.Ledgers is { Plan.HasSickSites: true }) _health.Start();
             _mesh.HoldsReplicants = () => Replication.Index.Any && !Replication.Fleets.Site.Any;
             _mesh.Start();
             Replication.BeginServing();

@@ -73,6 +73,9 @@ internal sealed partial class World
         Clock = new LifeClock(_scheduler, Life);
         Links = new MemoryLinks(Clock, ChanceFor("links"));
         (Disasters, Sicknesses) = (new Disasters(this), new Sicknesses(this));
+
+        // A lead that follows the clients would look like an election that a slow disk has caused.
+        if (scenario.Ledgers is { HasSickSites: true }) GroupOptions = GroupOptions with { LeadTimeMin = TimeSpan.FromHours(1) };
         if (scenario.ReclaimsLogs) GroupOptions = GroupOptions with { LogSizeKept = ReclaimedLogSize };
         (Groups, LeaderLosses) = (new WorldGroups(() => _sites!.Values), new LeaderLosses(this));
         string[] profiles =
