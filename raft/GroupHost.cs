@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Founding;
@@ -79,6 +80,7 @@ public sealed class GroupHost : IGroupHost
         foreach (var (id, recovered) in recovery.Groups) _groups.Recover(id, recovered);
         transport.Handler = _site.Post.Take;
         transport.PeerChanged = OnPeerChanged;
+        _site.Disk.Changed += OnDiskChanged;
         transport.Announce(_meetings.DigestFor);
         var pause = _site.Options.IdleTime / 4;
         _tick = time.CreateTimer(_ => Tick(), null, pause, pause);
@@ -121,6 +123,7 @@ public sealed class GroupHost : IGroupHost
     {
         var founding = FoundingCheck.Of(_site.Name, sites, witness);
         if (_groups.Find(founding.Id) is { BelongsHere: true } known) return known;
+        if (!_site.CanWrite(_site.Name)) throw _site.DiskRefusal(_site.Name);
         await Task.WhenAll(founding.Voters.Where(voter => !_site.IsHere(voter) && !HasMet(voter)).Select(MeetAsync));
         return await _founder.FoundAsync(founding, cancellation);
 
@@ -161,10 +164,22 @@ public sealed class GroupHost : IGroupHost
     public Task ReclaimAsync() => _reclaimer.ReclaimAsync();
 
     /// <inheritdoc/>
+    public async Task<ImmutableArray<GroupId>> DrainAsync(CancellationToken cancellation)
+    {
+        _site.IsDraining = true;
+        ReplicaGroup[] needed = [.. _groups.Open.Where(group => group.Node.IsAwake && group.Members.IsNeededByOthers)];
+
+        // The leader has heard of the drain when it responds, so what it has begun before is applied here then.
+        await Task.WhenAll(needed.Select(group => group.BarrierAsync(cancellation).AsTask())).Ended();
+        return [.. needed.Select(group => group.Id)];
+    }
+
+    /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
         if (_site.IsClosing) return;
         _site.Close();
+        _site.Disk.Changed -= OnDiskChanged;
         await _tick.DisposeAsync();
         foreach (var group in _groups.Open)
         {
@@ -203,6 +218,7 @@ public sealed class GroupHost : IGroupHost
         try
         {
             group.Node.FollowLinks();
+            await group.StandAsideAsync();
             await group.SleepIfIdleAsync();
             await group.GiveLeadAsync();
         }
@@ -212,8 +228,15 @@ public sealed class GroupHost : IGroupHost
         }
     }
 
+    private void OnDiskChanged()
+    {
+        foreach (var group in _groups.Open) _ = group.StandAsideAsync();
+        _meetings.ForgetDifferences();
+    }
+
     private void OnPeerChanged(string site)
     {
+        _site.Departures.Note(site);
         foreach (var group in _groups.Open)
         {
             if (group.Record.Voters.Contains(site)) group.OnPeerChanged(site);

@@ -20,6 +20,9 @@ public sealed record GroupOptions
     /// </summary>
     public TimeSpan AwayTimeMax { get; init; } = TimeSpan.FromMilliseconds(500);
 
+    /// <summary>For how long after a member has gone the others that are down may only seem so, and are waited for.</summary>
+    public TimeSpan DoubtTime { get; init; } = TimeSpan.FromSeconds(3);
+
     /// <summary>How long a machine may take to be replaced by a snapshot.</summary>
     public TimeSpan RestoreTimeMax { get; init; } = TimeSpan.FromMinutes(5);
 

@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -18,6 +20,7 @@ internal sealed class GroupSite : IDisposable
         _closing = new CancellationTokenSource();
         Closing = _closing.Token;
         Consents = new RemovalConsents(this);
+        Departures = new Departures(this);
     }
 
     /// <summary>This site.</summary>
@@ -62,8 +65,29 @@ internal sealed class GroupSite : IDisposable
     /// <summary>Which removals count.</summary>
     public RemovalConsents Consents { get; }
 
+    /// <summary>Which sites have gone, and when.</summary>
+    public Departures Departures { get; }
+
+    /// <summary>Whether this site's agent is ending.</summary>
+    public bool IsDraining { get; set; }
+
     /// <summary>Whether a site is this one.</summary>
     public bool IsHere(string site) => string.Equals(site, Name, StringComparison.Ordinal);
+
+    /// <summary>The state of a site's disk, this one among them. Of a site that is down nothing is known.</summary>
+    public DiskState DiskOf(string site) =>
+        IsHere(site) ? Disk.State : Transport.Peer(site) is { IsUp: true } peer ? peer.Disk : DiskState.Working;
+
+    /// <summary>Whether a site's writes complete, or are at least refused. A full disk has a reserve for votes and entries.</summary>
+    public bool CanWrite(string site) => DiskOf(site) < DiskState.Stalled;
+
+    /// <summary>The refusal of what needs a site's disk, which does not work.</summary>
+    public GroupException DiskRefusal(string site) => DiskOf(site) switch
+    {
+        DiskState.Full => new(GroupError.Full, $"the disk of {site} is full") { Advice = "Free some space there" },
+        DiskState.Failed => new(GroupError.Closed, $"the disk of {site} has failed") { Advice = "Check it, and restart the agent there" },
+        _ => new(GroupError.Closed, $"the disk of {site} completes no write") { Advice = "Check it, or use another site" },
+    };
 
     /// <summary>The incarnation of a site, this one among them; unknown for one that is not there.</summary>
     public Incarnation IncarnationOf(string site) => IsHere(site)

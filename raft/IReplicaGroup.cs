@@ -222,6 +222,10 @@ public interface IGroupHost : IAsyncDisposable
     /// <summary>Gives back at once what can be of the log; nothing when it is small for the room that there is.</summary>
     Task ReclaimAsync();
 
+    /// <summary>This site is about to end: no request begins any more in a group that has no majority without it.</summary>
+    /// <returns>Those of them that are in use. Their machines here have every request that was begun.</returns>
+    Task<ImmutableArray<GroupId>> DrainAsync(CancellationToken cancellation);
+
     /// <summary>A group, or null when this site is no member of it.</summary>
     IReplicaGroup? Find(GroupId id);
 
@@ -335,6 +339,11 @@ public interface IGroupTransport
 
     /// <summary>What is known of another site; null for one that is not configured.</summary>
     GroupPeer? Peer(string site);
+
+    /// <summary>Asks a site that is down whether it is there, out of turn. <see cref="PeerChanged"/> tells if it is.</summary>
+    void Probe(string site)
+    {
+    }
 
     /// <summary>Whether any site is known to allow another less than everything.</summary>
     bool IsNarrowed => false;

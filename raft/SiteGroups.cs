@@ -160,6 +160,8 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     /// <summary>Takes the record that another member has accepted, and tells when asked; whether the group is open then.</summary>
     public async Task<bool> TakeAnswerAsync(FoundingRecord answered, CancellationToken cancellation)
     {
+        // A write that hangs may hold the gate, and the other site votes only when this one has told it of all groups.
+        if (Own(answered.Founding.Id) is { IsOpen: true } open && open.Agrees(answered)) return true;
         await _gate.EnterAsync(cancellation);
         try
         {

@@ -66,6 +66,9 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         else if (IsMeetingDue(site)) _ = MeetAsync(site);
     }
 
+    /// <summary>This site may now take what it could not before, so each site is met at its next heartbeat.</summary>
+    public void ForgetDifferences() => _differences.Clear();
+
     /// <summary>Whether a site has told of all groups that the two share, with the data that it has now.</summary>
     public bool HasMet(string site) => IsMet(site) && _site.Met[site] == _site.IncarnationOf(site);
 
@@ -224,6 +227,9 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         _told[from] = frame.A + 1;
         if (frame.B == 1) _site.Copy.NoteHeard(from);
         if (frame.B != 1 || (_site.Met.TryGetValue(from, out var known) && known == frame.Incarnation)) return;
+
+        // A founding at the other site waits for the response.
+        if (!_site.CanWrite(_site.Name)) throw _site.DiskRefusal(_site.Name);
         await _metGate.EnterAsync(_site.Closing);
         try
         {

@@ -25,7 +25,7 @@ internal sealed class Witnesses(GroupSite site)
         ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation)
     {
         var other = OtherOf(sites);
-        if (candidates.FirstOrDefault(one => site.Post.IsUp(one) && site.Transport.Links(other, one)) is { } there) return there;
+        if (candidates.FirstOrDefault(one => IsFit(one) && site.Transport.Links(other, one)) is { } there) return there;
 
         // A link that has just come up is in no heartbeat yet.
         foreach (var some in candidates.Chunk(Bounds.WitnessesAtOnceMax))
@@ -47,6 +47,8 @@ internal sealed class Witnesses(GroupSite site)
     public async Task<bool> CanAsync(ImmutableArray<string> sites, string candidate, CancellationToken cancellation) =>
         site.Post.IsUp(candidate) || await site.AskOfAsync(OtherOf(sites), candidate, cancellation) is { HasMet: true };
 
+    private bool IsFit(string candidate) => site.Transport.Peer(candidate) is { IsUp: true, Disk: DiskState.Working };
+
     // ---- later ----------------------------------------------------------------------------------------------------------
 
     /// <inheritdoc cref="IGroupHost.AddWitnessAsync"/>
@@ -54,7 +56,7 @@ internal sealed class Witnesses(GroupSite site)
     {
         var sites = group.Founding.Sites;
         if (sites.Length != 2 || !group.BelongsHere || !sites.All(group.Record.Voters.Contains) || !IsForHere(group)) return null;
-        foreach (var candidate in candidates.Where(one => site.Post.IsUp(one) && !sites.Contains(one)))
+        foreach (var candidate in candidates.Where(one => IsFit(one) && !sites.Contains(one)))
         {
             if (!site.Transport.Links(OtherOf(sites), candidate)) continue;
             var incarnation = site.Met.GetValueOrDefault(candidate);

@@ -387,7 +387,13 @@ internal sealed class SiteReplication : IAsyncDisposable
 
     /// <summary>Lets the requests that are under way at this site's services end, and sends no further ones.</summary>
     /// <returns>False when some have no recorded outcome within the bound.</returns>
-    public Task<bool> DrainAsync(TimeSpan bound) => _writes.Instance.Limiters.DrainAsync(bound);
+    public async Task<bool> DrainAsync(TimeSpan bound)
+    {
+        var ofOthers = Protocol.DrainAsync();
+        var isDrained = await _writes.Instance.Limiters.DrainAsync(bound);
+        await ofOthers;
+        return isDrained;
+    }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

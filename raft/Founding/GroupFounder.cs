@@ -55,6 +55,7 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
     {
         if (_groups.Own(id) is not { } record) return "this site has no data of the group";
         if (!_site.Post.IsUp(site)) return $"{site} is down";
+        if (!_site.CanWrite(site)) return _site.DiskRefusal(site).Failure;
         try
         {
             var answer = await AskFoundingAsync(site, record, cancellation);

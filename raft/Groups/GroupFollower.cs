@@ -6,7 +6,7 @@ using Cheops.Store.Log;
 namespace Cheops.Raft.Groups;
 
 /// <summary>This site as a voter and a follower: it responds to candidates, and takes the leader's entries.</summary>
-internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupNode node, GroupLead lead, GroupLog log, Applier applier)
+internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupNode node, Vacancy vacancy, GroupLog log, Applier applier)
 {
     private long _votedTerm;
     private long _electedTerm = long.MaxValue;
@@ -21,7 +21,16 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
         // Whoever asks lacks entries that this site has: it cannot win, but this one may.
         var lacks = question.C < term || (question.C == term && question.B < index);
         var awake = await node.WakeAsync(campaigns: lacks, site.Closing);
-        var isVacant = lead.IsVacant;
+
+        // An asker with a longer log may be the only one that can win. A further vote would only queue up behind one that is being written.
+        var hasMore = !lacks && (question.B, question.C) != (index, term);
+        if (log.IsVoting || (vacancy.IsForOtherThan(from) && !hasMore))
+        {
+            await members.ReplyAsync(from, question, log.Term, (long)VoteResult.Refused);
+            return;
+        }
+
+        var isVacant = vacancy.IsOpen;
         if (isVacant) awake.Election.ForgetLeader();
 
         // A pre-vote for an earlier term is refused, and the asker learns no term from the refusal. The vote that follows tells it.
@@ -34,10 +43,14 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
     public async ValueTask AnswerVoteAsync(string from, GroupFrame question)
     {
         var awake = await node.WakeAsync(campaigns: false, site.Closing);
-        if (lead.IsVacant) awake.Election.ForgetLeader();
+        if (vacancy.IsOpen) awake.Election.ForgetLeader();
+        var awaited = new Deadline(site.Time, site.Options.ElectionTimeMin);
         var response = await awake.Election.TakeVoteAsync(from, new Candidacy(question.A, question.B, question.C), site.Closing);
         if (response.Result == VoteResult.Granted) Volatile.Write(ref _votedTerm, question.A);
         await members.ReplyAsync(from, question, response.Term, (long)response.Result);
+
+        // A candidate with a faster disk has given up by now, and would again. It has time for this site's write if this site stands.
+        if (response.Result == VoteResult.Granted && awaited.IsPast && awake.Leader is null) await awake.CampaignAsync(site.Closing);
     }
 
     /// <summary>Completes when the entries are in the log. The response follows when they are durable, so appends share syncs.</summary>
@@ -72,7 +85,12 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
     }
 
     /// <summary>Takes a commit notice. Entries are alike up to one that has the same index and term.</summary>
-    public ValueTask TakeCommittedAsync(GroupFrame notice) => log.TermOf(notice.A) == notice.B ? CommitAsync(notice.A) : default;
+    /// <remarks>It does not wait for the sync, since the leader's heartbeats wait behind it.</remarks>
+    public ValueTask TakeCommittedAsync(GroupFrame notice)
+    {
+        if (log.TermOf(notice.A) == notice.B) _ = CommitAsync(notice.A);
+        return default;
+    }
 
     /// <summary>Takes another site's report from the leader.</summary>
     public ValueTask TakeReportedAsync(string from, GroupMessage notice)
@@ -89,7 +107,17 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
         return default;
     }
 
-    private async ValueTask CommitAsync(long index) => await log.CommitAsync(index);
+    private async Task CommitAsync(long index)
+    {
+        try
+        {
+            await log.CommitAsync(index);
+        }
+        catch (Exception e) when (e is OperationLogException or ObjectDisposedException)
+        {
+            // The response to the append has told the leader.
+        }
+    }
 
     private async Task AcknowledgeAsync(string from, GroupFrame append, AppendResponse taken, long lastTerm)
     {

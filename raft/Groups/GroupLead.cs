@@ -9,7 +9,7 @@ namespace Cheops.Raft.Groups;
 /// <summary>
 /// Who leads the group: the site that a person asks for; by itself the one that sends most of the group's operations; a new one, at
 /// once, when the leader is known to be gone; the member between, when a site is cut off from the leader. A witness gives the lead to
-/// the first site that has what it has, and reaches what it reaches.
+/// the first site that has what it has, and reaches what it reaches. A site whose disk does not work gives it up, and is not given it.
 /// </summary>
 /// <remarks>
 /// Members take turns: one that has granted a vote does not campaign beside it. A site that has waited an election time for a leader says
@@ -18,7 +18,8 @@ namespace Cheops.Raft.Groups;
 /// group is awake. A witness campaigns too, after the sites.
 /// </remarks>
 internal sealed class GroupLead(
-    GroupSite site, GroupMembers members, GroupNode node, GroupProposals proposals, RosterChanges changes, GroupLog log, LeadChoice choice)
+    GroupSite site, GroupMembers members, GroupNode node, GroupProposals proposals, RosterChanges changes, GroupLog log, LeadChoice choice,
+    Vacancy vacancy)
 {
     // What a grant is asked for.
     private const long GrantLeaderLost = 0;
@@ -32,24 +33,23 @@ internal sealed class GroupLead(
     private readonly RosterChanges _changes = changes;
     private readonly GroupLog _log = log;
     private readonly LeadChoice _choice = choice;
+    private readonly Vacancy _vacancy = vacancy;
     private readonly MemberLinks _links = new(site, members);
     private long _grantedAt;
-    private long _vacatedAt;
-    private long _vacantTerm = -1;
     private int _isReplacing;
     private int _isGiving;
+    private int _isHandingOver;
     private int _isTaking;
 
-    /// <summary>Whether this term's leader has just gone or is handing over, so that a candidate gets this site's vote at once.</summary>
-    public bool IsVacant =>
-        Volatile.Read(ref _vacantTerm) == _log.Term && _site.Time.GetElapsedTime(Volatile.Read(ref _vacatedAt)) < GrantTime;
-
     private bool HasGranted => Volatile.Read(ref _grantedAt) is > 0 and var at && _site.Time.GetElapsedTime(at) < GrantTime / 2;
+
+    // Also for its own election: a second campaign would end the first.
+    private bool StandsBack => HasGranted || _vacancy.Candidate is not null || _members.StandsAside;
 
     // Long enough for the others to hear of whoever went before.
     private TimeSpan TurnTime => GrantTime / 8;
 
-    private TimeSpan GrantTime => (_site.Options.ElectionTimeMin / 4) + (6 * _members.Delay);
+    private TimeSpan GrantTime => _vacancy.Time;
 
     // ---- asked for ------------------------------------------------------------------------------------------------------
 
@@ -61,6 +61,7 @@ internal sealed class GroupLead(
         await _proposals.WithinBoundAsync(
             async _ =>
             {
+                if (_site.DiskOf(site) != DiskState.Working) throw _site.DiskRefusal(site);
                 var node = await _node.WakeAsync(campaigns: _site.IsHere(site), cancellation);
                 if (await _node.EstablishedAsync(node, cancellation) is not null)
                     return await LeadFromHereAsync(node, site, cancellation) ? 1 : 0;
@@ -132,7 +133,7 @@ internal sealed class GroupLead(
     {
         if (_node.Current is not { RemoteLeader: { } leader } || leader == leaderless) return;
         if (!_members.Founding.Sites.Contains(leaderless) || !_members.MayCampaign || !_members.ReachesMajority) return;
-        if (Interlocked.Exchange(ref _isTaking, 1) != 0) return;
+        if (_site.Disk.State != DiskState.Working || Interlocked.Exchange(ref _isTaking, 1) != 0) return;
         try
         {
             if (await _links.ServesMoreAsync(leader, leaderless))
@@ -152,7 +153,7 @@ internal sealed class GroupLead(
 
     // Not while the members change: a site that is let in, or left out, first.
     private bool MayBeGiven(string site) =>
-        _members.Founding.Sites.Contains(site) && _members.Record.Voters.Contains(site) && _members.IsReachable(site)
+        _members.Founding.Sites.Contains(site) && _members.Record.Voters.Contains(site) && _members.IsFit(site)
         && !_members.HasStrangers() && _members.ReachesMajority
         && !_changes.IsUnderWay;
 
@@ -175,11 +176,20 @@ internal sealed class GroupLead(
     // The target has to have what this site has; the others, and this site, have to vote although they heard of a leader.
     private async Task<bool> HandOverAsync(RaftNode node, string site, bool isAsked, CancellationToken cancellation)
     {
-        if (await FirstCaughtUpAsync(node, [site], cancellation) is null || !_members.IsReachable(site)) return false;
-        await Task.WhenAll(
-            _members.Others.Where(v => !string.Equals(v, site, StringComparison.Ordinal)).Select(v => GrantsAsync(v, GrantHandOver)));
-        if (!await ResignAsync(node, site, cancellation)) return false;
-        Vacate();
+        // The voters back the successor that was named last.
+        if (Interlocked.Exchange(ref _isHandingOver, 1) != 0) return false;
+        try
+        {
+            if (await FirstCaughtUpAsync(node, [site], cancellation) is null || !_members.IsFit(site)) return false;
+            await NameSuccessorAsync(site);
+            if (!await ResignAsync(node, site, cancellation)) return false;
+        }
+        finally
+        {
+            Volatile.Write(ref _isHandingOver, 0);
+        }
+
+        _vacancy.Open(site);
         if (!await GrantsAsync(site, GrantCampaign, isAsked)) return false;
         for (var deadline = new Deadline(_site.Time, GrantTime); !deadline.IsPast; await _node.PauseAsync(cancellation))
         {
@@ -188,6 +198,9 @@ internal sealed class GroupLead(
 
         return false;
     }
+
+    private Task<bool[]> NameSuccessorAsync(string successor) =>
+        Task.WhenAll(_members.Others.Where(other => other != successor).Select(v => GrantsAsync(v, GrantHandOver, successor: successor)));
 
     // A successor that lacks the last entry would lose the vote, so new entries wait from here on.
     private async Task<bool> ResignAsync(RaftNode node, string successor, CancellationToken cancellation)
@@ -204,17 +217,12 @@ internal sealed class GroupLead(
         }
     }
 
-    private void Vacate()
-    {
-        Volatile.Write(ref _vacatedAt, _site.Time.GetTimestamp());
-        Volatile.Write(ref _vacantTerm, _log.Term);
-    }
-
-    private async Task<bool> GrantsAsync(string site, long reason, bool isAsked = false)
+    private async Task<bool> GrantsAsync(string site, long reason, bool isAsked = false, string? successor = null)
     {
         try
         {
-            var question = new GroupFrame { Kind = GroupFrameKind.Grant, A = reason, B = isAsked ? 1 : 0 };
+            var place = successor is null ? 0 : _members.Founding.Voters.IndexOf(successor) + 1;
+            var question = new GroupFrame { Kind = GroupFrameKind.Grant, A = reason, B = isAsked ? 1 : 0, C = place };
             var answer = await _members.AskAsync(site, question, default, GrantTime, _site.Closing);
             return answer.A == 1;
         }
@@ -231,19 +239,38 @@ internal sealed class GroupLead(
         var leader = node.Leader;
         var isGranted = question.A switch
         {
-            GrantLeaderLost => (leader is null || (!_site.IsHere(leader) && await IsLostAsync(leader))) && !GoesBefore(from),
+            GrantLeaderLost => (leader is null || (!_site.IsHere(leader) && await IsLostAsync(leader))) && !GoesBefore(from)
+                && !_vacancy.IsForOtherThan(from) && (node.Leader ?? leader) == leader,
+            GrantCampaign when _members.StandsAside => false,
             _ => leader is null || string.Equals(leader, from, StringComparison.Ordinal),
         };
         if (isGranted)
         {
             Volatile.Write(ref _grantedAt, _site.Time.GetTimestamp());
-            Vacate();
+            var voters = _members.Founding.Voters;
+            var named = question.C > 0 && question.C <= voters.Length ? voters[(int)question.C - 1] : null;
+            _vacancy.Open(question.A == GrantCampaign ? _site.Name : named);
         }
 
         await _members.ReplyAsync(from, question, isGranted ? 1 : 0);
         if (!isGranted) return;
         if (question.B == 1) _choice.Asked(_site.Now);
         if (question.A == GrantCampaign) await node.CampaignAsync(_site.Closing);
+    }
+
+    // ---- given up -------------------------------------------------------------------------------------------------------
+
+    /// <summary>Gives the lead up if this site's disk does not work and the others can do without it. This writes nothing.</summary>
+    /// <remarks>The successor only saves time. Without it the others elect a leader when they miss the heartbeats.</remarks>
+    public async Task StandAsideAsync()
+    {
+        if (!_members.StandsAside || _node.Current?.Abdicate() is not { } ended) return;
+
+        // Of those that hold the same the first is taken, so a site goes before the witness.
+        if (_members.Others.Where(_members.IsFit).MaxBy(other => ended.FeedOf(other)?.LastMatchIndex ?? 0) is not { } successor) return;
+        await NameSuccessorAsync(successor);
+        _vacancy.Open(successor);
+        await GrantsAsync(successor, GrantCampaign);
     }
 
     // ---- lost -----------------------------------------------------------------------------------------------------------
@@ -253,13 +280,15 @@ internal sealed class GroupLead(
     {
         try
         {
+            var term = _log.Term;
             var turn =
-                TurnTime * _members.Founding.Sites.Where(s => _site.IsHere(s) || _members.IsReachable(s)).ToList().IndexOf(_site.Name);
+                TurnTime * _members.Founding.Sites.Where(s => _site.IsHere(s) || _members.IsFit(s)).ToList().IndexOf(_site.Name);
             await Task.Delay(turn, _site.Time, _site.Closing);
             for (var attempt = 0; attempt < 10 && _node.Current == node && (node.Leader is null || node.Leader == lost); attempt++)
             {
-                if (_members.IsReachable(lost)) return;
-                if (!HasGranted) await AskAndCampaignAsync(node);
+                // An entry of a later term shows that another one was elected, although this site may not follow it yet.
+                if (_members.IsReachable(lost) || _log.Last.Term > term) return;
+                if (!StandsBack) await AskAndCampaignAsync(node);
                 await Task.Delay((GrantTime / 2) + turn, _site.Time, _site.Closing);
             }
         }
@@ -275,10 +304,12 @@ internal sealed class GroupLead(
         Volatile.Write(ref _isReplacing, 1);
         try
         {
-            await Task.WhenAll(_members.Others.Where(_members.IsReachable).Select(v => GrantsAsync(v, GrantLeaderLost)));
-            if (_log.Term != term) return;
-            Vacate();
-            if (!HasGranted) await node.CampaignAsync(_site.Closing);
+            var grants = await Task.WhenAll(_members.Others.Where(_members.IsReachable).Select(v => GrantsAsync(v, GrantLeaderLost)));
+            if (_log.Term != term || StandsBack) return;
+            _vacancy.Open();
+
+            // Where the others still follow the leader, a campaign could only disturb the hand-over that they may begin for this site.
+            if (grants.Count(static isGranted => isGranted) >= (_members.Others.Length + 1) / 2) await node.CampaignAsync(_site.Closing);
         }
         finally
         {

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -96,6 +97,16 @@ internal sealed class GroupMembers
     /// <summary>Whether this site may lead. Whoever campaigns in a generation holds the entry with which that began.</summary>
     public bool MayCampaign => IsAlone || (MayVote && HoldsGeneration(Record) && !IsOutdated);
 
+    /// <summary>Whether the members that are fit to lead are a majority without this site.</summary>
+    public bool CanBeSpared =>
+        !IsAlone && CountOthers(static (members, other) => members.IsFit(other) && !members.IsStranger(other)) > (Others.Length + 1) / 2;
+
+    /// <summary>Whether this site leaves the lead to the others, since its disk does not work.</summary>
+    public bool StandsAside => _site.Disk.State != DiskState.Working && CanBeSpared;
+
+    /// <summary>Whether it does not even vote or follow, since it can write nothing.</summary>
+    public bool IsOut => !_site.CanWrite(_site.Name) && CanBeSpared;
+
     /// <summary>Whether the log has a committed change of the roster that is not applied here.</summary>
     /// <remarks>
     /// The others may be two changes further then, and a majority of this site's voters need not share a member with one of theirs.
@@ -127,8 +138,11 @@ internal sealed class GroupMembers
 
     // ---- the others -----------------------------------------------------------------------------------------------------
 
-    /// <summary>Whether a site is reached.</summary>
-    public bool IsReachable(string site) => _site.Post.IsUp(site) && !IsUnheard(site);
+    /// <summary>Whether a site is reached. One that can write nothing counts as down.</summary>
+    public bool IsReachable(string site) => _site.Transport.Peer(site) is { IsUp: true, Disk: < DiskState.Stalled } && !IsUnheard(site);
+
+    /// <summary>Whether a site is reached, and its disk works.</summary>
+    public bool IsFit(string site) => _site.Transport.Peer(site) is { IsUp: true, Disk: DiskState.Working } && !IsUnheard(site);
 
     /// <summary>Whether a member gets nothing of this group and is not heard in it, although this site does not bar it.</summary>
     public bool IsUnheard(string site) => Forks.Has(site) || (IsWitness ? IsBarredByPartner(site) : IsUnfitWitness(site));
@@ -191,6 +205,10 @@ internal sealed class GroupMembers
     public bool IsMajorityLeaving => !IsAlone
         && CountOthers(static (members, other) => !members.IsAway(other) && !members.IsDraining(other)) < (Others.Length + 1) / 2;
 
+    /// <summary>Whether the other members have a majority with this site, and none without it.</summary>
+    public bool IsNeededByOthers => Others.Length > 0 && ReachesMajority
+        && CountOthers(static (members, other) => members.IsReachable(other) && !members.IsDraining(other)) <= (Others.Length + 1) / 2;
+
     /// <summary>A clause that names the members that are not reached, or about to end: "Site2 and Site3 are down".</summary>
     public string Absence => Unreached() is [_, ..] sites
         ? string.Join(" and ", sites.GroupBy(StateOf, static (state, same) =>
@@ -203,6 +221,7 @@ internal sealed class GroupMembers
         [] => "Retry",
         var sites when Array.Exists(sites, Forks.Has) => "Run 'cheops incidents'",
         var sites when Array.Exists(sites, IsShutOut) => "Check CHEOPS_ALLOW at these sites, then retry",
+        var sites when Array.Find(sites, site => !_site.CanWrite(site)) is { } sick => $"Check the disk of {sick}, then retry",
         [var site] => $"Retry when {site} is up",
         _ => "Retry when enough of these sites are up",
     };
@@ -211,10 +230,11 @@ internal sealed class GroupMembers
 
     private string StateOf(string site) => Forks.Has(site) ? "excluded for a different history of changes"
         : IsShutOut(site) ? "excluded by CHEOPS_ALLOW"
+        : !_site.CanWrite(site) ? "unable to write to disk"
         : IsDraining(site) ? "draining"
         : "down";
 
-    private bool IsAway(string site) => _site.Post.IsAway(site) || IsUnheard(site);
+    private bool IsAway(string site) => _site.Post.IsAway(site) || IsUnheard(site) || !_site.CanWrite(site);
 
     private bool IsDraining(string site) => _site.Transport.Peer(site) is { IsDraining: true };
 

@@ -6,6 +6,7 @@ using Cheops.Raft.Consensus;
 using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
+using Cheops.Store;
 using Cheops.Store.Log;
 
 namespace Cheops.Raft.Groups;
@@ -30,6 +31,8 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     private TaskCompletionSource? _leaderChanged;
     private string _failure = "";
     private long _lastUse;
+    private long _votedAt = long.MinValue;
+    private long _voteTicks;
     private bool _sleepsTogether;
     private volatile bool _owes;
 
@@ -66,7 +69,19 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <remarks>A witness leads only where it alone has what was committed, until a site has that from it: sites go first.</remarks>
     public TimeSpan CampaignTime => _members.IsWitness ? 2 * ElectionTime : ElectionTime;
 
+    /// <summary>How long a candidate waits for votes. A voter needs two syncs, and its disk is taken to be as slow as this site's.</summary>
+    public TimeSpan BallotTime => _site.Options.ElectionTimeMin + (3 * SlowVoteTime);
+
+    /// <summary>Whether the candidate for which this site has voted last may still be waiting for votes.</summary>
+    public bool HasJustVoted => Volatile.Read(ref _votedAt) is > long.MinValue and var at && _site.Time.GetElapsedTime(at) < BallotTime;
+
+    // Zero unless the last vote took long to write.
+    private TimeSpan SlowVoteTime => TimeSpan.FromTicks(Volatile.Read(ref _voteTicks));
+
     private string ReasonNotToCampaign => $"{_site.Name} has not applied a change of the members of group {_members.Id} yet. Retry later";
+
+    /// <inheritdoc cref="GroupMembers.StandsAside"/>
+    public bool StandsAside => _members.StandsAside;
 
     public bool IsReachable(string site) => _members.IsReachable(site);
 
@@ -77,7 +92,21 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     public Task<GroupFrame> AskVoterAsync(string site, GroupFrame question, CancellationToken cancellation) =>
         _members.IsOutdated || !_startedWith.SequenceEqual(_members.Record.Voters)
             ? Task.FromException<GroupFrame>(new IOException(ReasonNotToCampaign))
-            : _members.AskAsync(site, question, default, _site.Options.ElectionTimeMin / 2, cancellation);
+            : _members.AskAsync(site, question, default, TimeFor(question.Kind), cancellation);
+
+    private TimeSpan TimeFor(GroupFrameKind kind) => kind == GroupFrameKind.Vote ? BallotTime : _site.Options.ElectionTimeMin / 2;
+
+    /// <summary>This site votes now, for itself or another.</summary>
+    public void OnVoting() => Volatile.Write(ref _votedAt, _site.Time.GetTimestamp());
+
+    /// <summary>The vote is durable. The election ends a ballot after its election time, so a slow disk lengthens that.</summary>
+    public void OnVoted()
+    {
+        var time = _site.Time.GetElapsedTime(Volatile.Read(ref _votedAt));
+        var isSlow = time > _site.Options.ElectionTimeMin / 4 && time < DiskWatch.StallTime;
+        Volatile.Write(ref _voteTicks, isSlow ? time.Ticks : 0);
+        if (isSlow && _log.VotedFor == _site.Name) Current?.Election.SetElectionTime(CampaignTime + (3 * time));
+    }
 
     /// <summary>A node names another leader. A voter alone has no role yet at that moment, so it begins to lead after its start.</summary>
     public void OnLeaderChanged(RaftNode node, string? leader)
@@ -123,7 +152,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
             if (_site.IsClosing) throw new GroupException(GroupError.Closed, $"the agent of {_site.Name} is stopping");
             if (!_members.BelongsHere) throw new GroupException(GroupError.NotFounded, _members.ReasonNotToBelong());
             Touch();
-            return await StartNodeAsync(campaigns, cancellation);
+            return await StartNodeAsync(campaigns && !StandsAside, cancellation);
         }
         finally
         {

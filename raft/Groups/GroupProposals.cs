@@ -25,8 +25,8 @@ internal enum ProposalKind
 
 /// <summary>Gets entries into the group's log, here or where its leader is, and waits until they are applied here.</summary>
 /// <remarks>
-/// When a majority is known to be down, a proposal fails after half a second (<c>AwayTimeMax</c>). For a client's request, a member that
-/// drains counts as down, since it may end before the outcome is committed.
+/// When a majority is known to be down, a proposal fails after half a second (<c>AwayTimeMax</c>), unless <see cref="Departures"/> doubts
+/// that. For a client's request, a member that drains counts as down, since it may end before the outcome is committed.
 /// </remarks>
 internal sealed class GroupProposals(GroupSite site, GroupMembers members, GroupNode node, GroupLog log, Applier applier, LeadChoice choice)
 {
@@ -108,14 +108,15 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         {
             while (true)
             {
+                if (kind == ProposalKind.Request ? _members.StandsAside : _members.IsOut) throw _site.DiskRefusal(_site.Name);
                 _node.Touch();
                 if (await attempt(deadline) is > 0 and var index) return index;
                 cancellation.ThrowIfCancellationRequested();
                 if (_site.IsClosing) throw new GroupException(GroupError.Closed, $"the agent of {_site.Name} is stopping");
                 away = LacksMajority(kind) ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
-                if (away is { IsPast: true }) throw WithoutMajority();
+                if (IsOver(away)) throw WithoutMajority();
                 leaderless = _node.HasLeader ? null : leaderless ?? new Deadline(_site.Time, _node.ElectionTime);
-                if (leaderless is { IsPast: true }) TellLeaderless();
+                if (leaderless is { } wait && (wait.IsPast || _members.StandsAside)) TellLeaderless();
                 if (deadline.IsPast) throw WithoutLeader();
             }
         }
@@ -126,6 +127,9 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         }
     }
 
+    // The members are asked from the first moment of the wait on.
+    private bool IsOver(Deadline? away) => away is { } wait && !_site.Departures.AskAfter(_members.Others) && wait.IsPast;
+
     // A request needs a second commit for its outcome. A member that drains may end between the two, and leave the client waiting.
     private bool LacksMajority(ProposalKind kind) => kind == ProposalKind.Request ? _members.IsMajorityLeaving : _members.IsMajorityAway;
 
@@ -135,6 +139,10 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         if (_site.Time.GetElapsedTime(Volatile.Read(ref _toldLeaderlessAt)) < _node.ElectionTime / 2) return;
         Volatile.Write(ref _toldLeaderlessAt, _site.Time.GetTimestamp());
         foreach (var other in _members.Others) _ = _members.TellAsync(other, new GroupFrame { Kind = GroupFrameKind.Leaderless });
+
+        // This site does not campaign, so another has to wake the group. A barrier does that in every release.
+        if (_members.StandsAside && _members.Others.FirstOrDefault(_members.IsFit) is { } fit)
+            _ = _members.TellAsync(fit, new GroupFrame { Kind = GroupFrameKind.Barrier });
     }
 
     // 0 when the term has passed. The entry need not wait for the term's first one to be committed.
@@ -165,10 +173,11 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     /// <summary>Whether the entry that was applied at its index is the one that was appended there; 0 when it surely is not.</summary>
     public async ValueTask<long> AppliedAsync(long index, long term, Deadline deadline, CancellationToken cancellation)
     {
-        if (!await IsAppliedInTimeAsync(_applier.WaitAsync(index), deadline, cancellation))
+        if (!await IsAppliedInTimeAsync(_applier.WaitAsync(index), (index, term), deadline, cancellation))
         {
-            var reason = _members.IsMajorityAway
-                ? $"{_members.Absence}. The change may still be executed when the group has a quorum again"
+            if (IsSuperseded((index, term))) return 0;
+            var reason = _members.IsOut ? $"{_site.DiskRefusal(_site.Name).Failure}. The other sites may still execute the change"
+                : _members.IsMajorityAway ? $"{_members.Absence}. The change may still be executed when the group has a quorum again"
                 : $"group {_members.Id} has not committed the change in time, but still may";
             throw new GroupException(GroupError.Unknown, reason, false);
         }
@@ -179,6 +188,10 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             GroupError.Unknown, $"{_site.Name} caught up with group {_members.Id} from a snapshot, "
                 + "and cannot tell whether the change was committed", false);
     }
+
+    // Terms never fall along the log. So the entry is lost for good, although nothing may take its index for a long time.
+    private bool IsSuperseded((long Index, long Term) entry) =>
+        _log.CommitIndex is var committed && committed < entry.Index && _log.TermOf(committed) > entry.Term;
 
     /// <summary>Another member proposes an entry, and this site leads; answered when it is committed, or could not be in time.</summary>
     /// <remarks>A refusal other than <see cref="GroupRefusal.Unable"/> says that nothing was appended, so the member may retry.</remarks>
@@ -198,7 +211,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             { C: 1 } => ProposalKind.Together,
             _ => ProposalKind.Record,
         };
-        var index = await AppendHereAsync(leadership, from, question.Body, kind, _site.Closing);
+        var index = await AppendForMemberAsync(leadership, from, question.Body, kind);
         if (index == 0)
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.NotLeader);
@@ -208,7 +221,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         var isCommitted = true;
         try
         {
-            await _log.WaitCommittedAsync(index).OrCancelled(_members.ProposeTime, _site.Time, _site.Closing);
+            await _log.WaitCommittedAsync(index).OrCancelled(_members.ProposeTime, _site.Time, leadership.Ended);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
@@ -217,6 +230,28 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         }
 
         await _members.ReplyAsync(from, question.Frame, index, term, isCommitted && _log.TermOf(index) == term ? 1 : 0);
+    }
+
+    // 0 when nothing was appended, and the member is to try again.
+    private async ValueTask<long> AppendForMemberAsync(Leadership leadership, string from, ReadOnlyMemory<byte> entry, ProposalKind kind)
+    {
+        // The member may not have heard of the drain yet.
+        if (_members.StandsAside || (kind == ProposalKind.Request && _site.IsDraining && _members.IsNeededByOthers)) return 0;
+        try
+        {
+            return await AppendHereAsync(leadership, from, entry, kind, leadership.Ended);
+        }
+        catch (OperationCanceledException)
+        {
+            return 0;
+        }
+        catch (GroupException e) when (e.Error is GroupError.Full or GroupError.Closed && _members.CanBeSpared)
+        {
+            // The disk's state follows a moment after the log's refusal, and ends the term.
+            await Task.Delay(_site.Options.ElectionTimeMin, _site.Time, leadership.Ended).Ended();
+            if (leadership.IsCurrent) throw;
+            return 0;
+        }
     }
 
     // Null where this site does not lead, or its host closes.
@@ -237,7 +272,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     /// <summary>Another member asks how far is committed, and this site leads.</summary>
     public async ValueTask AnswerBarrierAsync(string from, GroupFrame question)
     {
-        var node = await _node.WakeAsync(campaigns: false, _site.Closing);
+        var node = await _node.WakeAsync(campaigns: _site.DiskOf(from) != DiskState.Working, _site.Closing);
         var index = node.Leadership is { } leadership ? await leadership.ConfirmAsync(_node.ElectionTime, _site.Closing) : -1;
         await _members.ReplyAsync(from, question, index < 0 ? 0 : 1, Math.Max(index, 0));
     }
@@ -311,7 +346,8 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     }
 
     // Not longer than it may take for a majority to be back that has gone meanwhile.
-    private async Task<bool> IsAppliedInTimeAsync(Task applied, Deadline deadline, CancellationToken cancellation)
+    private async Task<bool> IsAppliedInTimeAsync(
+        Task applied, (long Index, long Term)? entry, Deadline deadline, CancellationToken cancellation)
     {
         Deadline? away = null;
         for (var seen = applied.Seen(); !applied.IsCompleted;)
@@ -319,7 +355,8 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             var look = deadline.Left < LookPause ? Task.Delay(deadline.Left, _site.Time, CancellationToken.None) : NextLook();
             await Task.WhenAny(seen, look).WaitAsync(cancellation);
             away = !applied.IsCompleted && _members.IsMajorityAway ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
-            if (!applied.IsCompleted && (deadline.IsPast || away is { IsPast: true })) return false;
+            if (applied.IsCompleted) break;
+            if (deadline.IsPast || IsOver(away) || _members.IsOut || (entry is { } awaited && IsSuperseded(awaited))) return false;
         }
 
         await applied;
@@ -351,7 +388,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
                 return await _node.WaitForLeaderAsync(node, cancellation);
             }
 
-            if (index >= 0 && await IsAppliedInTimeAsync(_applier.WaitAsync(index), deadline, cancellation)) return 1;
+            if (index >= 0 && await IsAppliedInTimeAsync(_applier.WaitAsync(index), null, deadline, cancellation)) return 1;
         }
         catch (Exception e) when (e is (IOException and not GroupException) or TimeoutException)
         {

@@ -1,5 +1,6 @@
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
@@ -39,11 +40,11 @@ internal sealed class GroupSleep(
         if (!IsIdle() || ((_node.Owes || HasUndecidedEnd) && _members.ReachesMajority)) return;
         if (node.Leader is null) await _node.StopAsync(node);
         if (node.Leadership is not { IsEstablished: true, IsFallingAsleep: false } leadership || _members.HasStrangers()) return;
-        if (!_members.Others.All(other => !_members.IsReachable(other) || leadership.FeedOf(other)?.MatchIndex == _log.LastIndex)) return;
+        if (!_members.Others.All(other => !_members.IsFit(other) || HasAll(leadership, other))) return;
         leadership.IsFallingAsleep = true;
         try
         {
-            if (await AllSleepAsync()) await FallAsleepAsync(node);
+            if (await AllSleepAsync(leadership)) await FallAsleepAsync(node);
         }
         finally
         {
@@ -96,15 +97,20 @@ internal sealed class GroupSleep(
         }
     }
 
+    private bool HasAll(Leadership leadership, string member) => leadership.FeedOf(member)?.MatchIndex == _log.LastIndex;
+
     private bool IsIdle() =>
         _proposals.Count == 0 && _node.Unused >= _site.Options.IdleTime && _applier.Index == _log.CommitIndex;
 
-    private async Task<bool> AllSleepAsync()
+    private async Task<bool> AllSleepAsync(Leadership leadership)
     {
         var (index, term) = _log.Last;
         if (_log.CommitIndex != index) return false;
         var question = new GroupFrame { Kind = GroupFrameKind.Sleep, A = index, B = term };
-        var answers = await Task.WhenAll(_members.Others.Where(_members.IsReachable).Select(v => SleepsAsync(v, question)));
+
+        // A member with a full disk may never get what it lacks.
+        var asked = _members.Others.Where(other => _members.IsFit(other) || (_members.IsReachable(other) && HasAll(leadership, other)));
+        var answers = await Task.WhenAll(asked.Select(v => SleepsAsync(v, question)));
         return answers.All(a => a) && IsIdle() && _log.Last == (index, term);
     }
 

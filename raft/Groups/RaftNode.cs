@@ -15,6 +15,7 @@ internal sealed class RaftNode : IElectorate
     private readonly Ballot _ballot;
     private readonly HashSet<string> _grantingPreVote;
     private volatile Leadership? _leadership;
+    private volatile Leadership? _abdicated;
 
     /// <summary>Makes a node that does nothing yet.</summary>
     /// <param name="skipsPreVote">
@@ -33,7 +34,8 @@ internal sealed class RaftNode : IElectorate
     public IElection Election { get; }
 
     /// <inheritdoc cref="IElection.Leader"/>
-    public string? Leader => Election.Leader;
+    /// <remarks>Not this site after <see cref="Abdicate"/>, since the election may still be waiting for the disk.</remarks>
+    public string? Leader => Election.Leader is { } leader && !(IsHere(leader) && HasAbdicated) ? leader : null;
 
     /// <summary>The leader, if it is another site.</summary>
     public string? RemoteLeader => Leader is { } leader && !IsHere(leader) ? leader : null;
@@ -48,6 +50,12 @@ internal sealed class RaftNode : IElectorate
         set => _leadership = value;
     }
 
+    private bool HasAbdicated => _abdicated is { } ended && ended == _leadership;
+
+    /// <summary>Ends this site's term at once. The election steps down by itself, when it finds that no follower responds.</summary>
+    /// <returns>The term; null when there was none to end.</returns>
+    public Leadership? Abdicate() => _leadership is { } leadership && leadership.End() ? _abdicated = leadership : null;
+
     /// <summary>Campaigns at once, unless it leads.</summary>
     public ValueTask CampaignAsync(CancellationToken cancellation) => IsLeader ? default : Election.CampaignAsync(cancellation);
 
@@ -55,6 +63,8 @@ internal sealed class RaftNode : IElectorate
 
     async Task<VoteResponse?> IElectorate.AskForPreVoteAsync(string voter, Candidacy candidacy, CancellationToken cancellation)
     {
+        if (_group.StandsAside) return null;
+
         // The vote that may follow must have time for the link as it is now.
         if (IsHere(voter)) Election.SetElectionTime(_group.CampaignTime);
         bool isGranted;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -52,10 +53,12 @@ internal sealed class ReplicaGroup : IReplicaGroup
         _node = new GroupNode(site, _members, _log, _applier, choice);
         _proposals = new GroupProposals(site, _members, _node, _log, _applier, choice);
         _changes = new RosterChanges(site, _members, _node, _proposals, _log, _applier);
-        _lead = new GroupLead(site, _members, _node, _proposals, _changes, _log, choice);
+        var vacancy = new Vacancy(site, _members, _node, _log);
+        (_log.Voting, _log.Voted) = (_node.OnVoting, _node.OnVoted);
+        _lead = new GroupLead(site, _members, _node, _proposals, _changes, _log, choice, vacancy);
         _sleep = new GroupSleep(site, _members, _node, _proposals, _changes, _log, _applier);
         _snapshots = new SnapshotIntake(site, _members, _node, _log, _applier);
-        _follower = new GroupFollower(site, _members, _node, _lead, _log, _applier);
+        _follower = new GroupFollower(site, _members, _node, vacancy, _log, _applier);
         _applier.RosterChanged = _changes.OnRosterChangedAsync;
         if (record.Since > 0) _applier.Forgot(record.Index);
         if (site.Copy.IsDoubted) _applier.Forgot(Math.Max(_log.LastIndex, site.Copy.NewestOf(founding.Id).LastIndex));
@@ -184,6 +187,9 @@ internal sealed class ReplicaGroup : IReplicaGroup
     /// <inheritdoc cref="GroupLead.GiveLeadAsync"/>
     public Task GiveLeadAsync() => _lead.GiveLeadAsync();
 
+    /// <inheritdoc cref="GroupLead.StandAsideAsync"/>
+    public Task StandAsideAsync() => _lead.StandAsideAsync();
+
     /// <summary>Another site has told how the group stands there.</summary>
     public Task CompareAsync(string site, ComparedGroup there)
     {
@@ -194,7 +200,8 @@ internal sealed class ReplicaGroup : IReplicaGroup
             _members.Guard.NoteCommitted(site, there.CommitIndex);
         }
 
-        return _sleep.CompareAsync(there);
+        // Each waking would add an entry that the other site cannot take either. It tells again when its disk works.
+        return _site.DiskOf(site) == DiskState.Working ? _sleep.CompareAsync(there) : Task.CompletedTask;
     }
 
     /// <inheritdoc cref="RosterChanges.Adopt"/>
@@ -229,10 +236,12 @@ internal sealed class ReplicaGroup : IReplicaGroup
         if (!_site.Post.IsUp(site)) _members.Forks.Forget(site);
         if (_members.IsReachable(site))
         {
+            _ = _lead.StandAsideAsync();
             if (_members.IsStranger(site)) _ = _changes.LetInAsync();
         }
-        else if (_node.Current is { } node && node.Leader == site && !_members.IsWitness)
+        else if (_node.Current is { } node && node.Leader == site && !_members.IsWitness && _site.CanWrite(site))
         {
+            // A leader that cannot write names its successor itself, and a campaign beside that would split the votes.
             _ = _lead.ReplaceLeaderAsync(node, site);
         }
     }
@@ -248,7 +257,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
             return;
         }
 
-        if (_members.IsUnheard(from))
+        if (_members.IsUnheard(from) || _members.IsOut)
         {
             // Unable would tell a proposer that its entry may have been appended.
             var refusal = question.Frame.Kind == GroupFrameKind.Propose ? GroupRefusal.NotLeader : GroupRefusal.Unable;

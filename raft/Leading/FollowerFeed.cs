@@ -17,6 +17,7 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
     private readonly FollowerProgress _progress = new(firstIndex);
     private GroupPeer? _peer;
     private bool _isPumping;
+    private bool _isMakingAppend;
     private bool _isBeatDue;
     private bool _lacksSnapshot;
     private int _beatsInFlight;
@@ -54,12 +55,17 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
     public bool Beat(TimeSpan patience)
     {
         bool isAlive;
+        long? match = null;
         lock (leader.Gate)
         {
             (_isBeatDue, _peer) = (!leader.IsFallingAsleep, null);
             isAlive = !_lacksSnapshot && (_unansweredSince is not { } since || leader.Site.Time.GetElapsedTime(since) < patience);
+
+            // The append may wait for this site's disk, for longer than the follower waits for a leader.
+            if (_isMakingAppend && _isBeatDue) (match, _isBeatDue, _beatsInFlight) = (_progress.Match, false, _beatsInFlight + 1);
         }
 
+        if (match is { } index) _ = BeatAsync(index);
         Pump();
         return isAlive && leader.Members.IsReachable(follower);
     }
@@ -85,13 +91,14 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
             var isBeat = false;
             lock (leader.Gate)
             {
-                _peer = peer;
+                (_peer, _isMakingAppend) = (peer, false);
                 if (!leader.IsCurrent) return;
                 var (last, known) = (_log.LastIndex, Math.Min(_log.CommitIndex, IsFar ? _progress.Next - 1 : _progress.Match));
                 var needsSnapshot = _progress.Next < _log.FirstIndex;
-                if (_progress.Next <= last && _progress.HasRoom(needsSnapshot ? 1 : Window))
+                if (_progress.Next <= last && MaySend(needsSnapshot))
                 {
                     _progress.Begin();
+                    _isMakingAppend = !needsSnapshot;
                     (kind, index) = (needsSnapshot ? GroupFrameKind.Snapshot : GroupFrameKind.Append, _progress.Next);
 
                     // A snapshot fills the pipeline.
@@ -118,6 +125,10 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
             else if (_log.TermOf(index) is { } term) _ = leader.Members.TellAsync(follower, new() { Kind = kind, A = index, B = term });
         }
     }
+
+    // A disk that is full would refuse each snapshot, and each costs this site a capture.
+    private bool MaySend(bool needsSnapshot) =>
+        needsSnapshot ? _progress.HasRoom(1) && _peer is not { Disk: not DiskState.Working } : _progress.HasRoom(Window);
 
     // New entries are a reason to try a paused follower, which may be back.
     private bool IsBeatDue(long last) => _isBeatDue

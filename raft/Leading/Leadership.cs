@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Diagnostics.CodeAnalysis;
 using Cheops.Proto;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Log;
@@ -13,6 +14,7 @@ namespace Cheops.Raft.Leading;
 /// A heartbeat is an empty append at the index that the follower is known to hold. It may overtake a large append, and the next one does
 /// not wait for it. A follower takes appends in their order. A released one may not, and what it rejects is sent again.
 /// </remarks>
+[SuppressMessage("Design", "CA1001", Justification = "A source without a timer or links holds nothing to dispose of.")]
 internal sealed class Leadership
 {
     /// <summary>How long an entry waits for those of other sites.</summary>
@@ -21,6 +23,9 @@ internal sealed class Leadership
     private readonly FollowerFeed[] _feeds;
     private readonly Queue<Confirmation> _confirmations = new();
     private readonly long _firstIndex;
+    private readonly CancellationTokenSource _ending = new();
+    private readonly CancellationTokenRegistration _closing;
+    private int _hasEnded;
     private long _agreed;
     private int _gathered;
     private bool _isGathering;
@@ -29,9 +34,11 @@ internal sealed class Leadership
     public Leadership(
         GroupSite site, GroupMembers members, GroupLog log, Applier applier, IEnumerable<string> followers, CancellationToken ended)
     {
-        (Site, Members, Log, Applier, Ended) = (site, members, log, applier, ended);
+        (Site, Members, Log, Applier, Ended) = (site, members, log, applier, _ending.Token);
         (Term, _firstIndex, AwaitedIndex) = (log.Term, log.LastIndex, log.LastIndex);
         _feeds = [.. followers.Select(follower => new FollowerFeed(this, follower, _firstIndex))];
+        _closing = site.Closing.UnsafeRegister(static self => ((Leadership)self!).End(), this);
+        ended.UnsafeRegister(static self => ((Leadership)self!).End(), this);
     }
 
     public GroupSite Site { get; }
@@ -44,7 +51,7 @@ internal sealed class Leadership
 
     public long Term { get; }
 
-    /// <summary>Cancelled when the node steps down or stops.</summary>
+    /// <summary>Cancelled when the node steps down or stops, the host closes, or <see cref="End"/> is called.</summary>
     public CancellationToken Ended { get; }
 
     /// <summary>Told when the log cannot be written.</summary>
@@ -94,6 +101,16 @@ internal sealed class Leadership
     }
 
     public FollowerFeed? FeedOf(string site) => Array.Find(_feeds, feed => feed.Follower == site);
+
+    /// <summary>Ends the term here, without a write or a lock: nothing more is sent or committed in it.</summary>
+    /// <returns>False when it had ended before.</returns>
+    public bool End()
+    {
+        if (Interlocked.Exchange(ref _hasEnded, 1) != 0) return false;
+        _closing.Unregister();
+        _ending.Cancel();
+        return true;
+    }
 
     /// <summary>Sends the entries that were appended.</summary>
     /// <param name="awaitedIndex">An index whose commit no later entry may come to announce; 0 for none.</param>

@@ -24,6 +24,7 @@ internal sealed class GroupLog
     private readonly SemaphoreSlim _appending = new(1, 1);
 
     private long _recordedCommit;
+    private int _votesUnderWay;
     private FoundingRecord? _founding;
     private (long Index, long Term)? _restoring;
 
@@ -45,6 +46,12 @@ internal sealed class GroupLog
     /// <summary>Called, outside of any lock, when more is committed.</summary>
     public Action<long>? Committed { get; set; }
 
+    /// <summary>Called just before this site's vote for a candidate counts.</summary>
+    public Action? Voting { get; set; }
+
+    /// <summary>Called when that vote is durable.</summary>
+    public Action? Voted { get; set; }
+
     /// <inheritdoc cref="IGroupMachine.ToStored"/>
     public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ToStored { get; init; } = static entry => entry;
 
@@ -59,6 +66,9 @@ internal sealed class GroupLog
 
     /// <summary>Whom this site has voted for in the term; null for nobody.</summary>
     public string? VotedFor => _state.Vote.VotedFor;
+
+    /// <summary>Whether a change of the term or the vote is waiting for the disk.</summary>
+    public bool IsVoting => Volatile.Read(ref _votesUnderWay) > 0;
 
     /// <summary>Index of the first entry that is there.</summary>
     public long FirstIndex => _state.Indices.First;
@@ -84,20 +94,33 @@ internal sealed class GroupLog
     /// <summary>The term and vote are changed; durable when it completes.</summary>
     public async ValueTask VoteAsync(long term, string? votedFor)
     {
+        Interlocked.Increment(ref _votesUnderWay);
+        try
+        {
+            await WaitDurableAsync(await WriteVoteAsync(term, votedFor));
+            if (votedFor is not null) Voted?.Invoke();
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _votesUnderWay);
+        }
+    }
+
+    private async ValueTask<long> WriteVoteAsync(long term, string? votedFor)
+    {
         await _appending.WaitAsync();
-        long position;
         try
         {
             if (Invariants.AreChecked) _state.CheckVote(term, votedFor);
-            position = await WriteAsync(GroupRecordKind.Vote, 0, term, votedFor is null ? default : Encoding.ASCII.GetBytes(votedFor));
+            var position = await WriteAsync(GroupRecordKind.Vote, 0, term, votedFor is null ? default : Encoding.ASCII.GetBytes(votedFor));
+            if (votedFor is not null) Voting?.Invoke();
             _state.Vote = (term, votedFor);
+            return position;
         }
         finally
         {
             _appending.Release();
         }
-
-        await WaitDurableAsync(position);
     }
 
     /// <summary>This site begins to campaign in a later term, voting for itself; durable when it completes.</summary>

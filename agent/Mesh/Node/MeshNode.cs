@@ -366,6 +366,12 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         return default;
     }
 
+    /// <summary>Sends a site a heartbeat out of turn. If it is there, its link comes up in two round trips.</summary>
+    public void Probe(string site)
+    {
+        if (_links.TryGetValue(site, out var link)) _relayed.Best(link).Beats.Beat();
+    }
+
     private ValueTask ReachAsync(string site, TimeSpan atMost) =>
         _links.TryGetValue(site, out var link) ? _relayed.Best(link).Beats.ReachAsync() : _occasional.ReachAsync(site, atMost);
 

@@ -82,6 +82,9 @@ internal sealed class MeshGroupTransport : IGroupTransport
     public long DigestAt(string site) =>
         _mesh.Sites.FirstOrDefault(known => known.Name == site && !known.IsOccasional)?.Digests.Groups ?? 0;
 
+    /// <inheritdoc/>
+    public void Probe(string site) => _mesh.Probe(site);
+
     public bool IsNarrowed => _mesh.IsNarrowed();
 
     /// <inheritdoc/>

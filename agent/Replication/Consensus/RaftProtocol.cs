@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Consensus.Moves;
+using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
@@ -16,6 +17,9 @@ internal sealed class RaftProtocol : IOrderedProtocol
 {
     /// <summary>Heartbeats between two checkpoints of the replicant table.</summary>
     private const int CheckpointTicks = 10;
+
+    /// <summary>How long a site that ends stays for the outcomes of other sites.</summary>
+    private const int DrainTimeMaxMs = 5_000;
 
     private readonly GroupRunnerParts _parts;
     private readonly Func<Func<GroupFounding, IGroupMachine>, ValueTask<IGroupHost>> _openHost;
@@ -153,6 +157,21 @@ internal sealed class RaftProtocol : IOrderedProtocol
         Recovery.WaitAsync(service, path, isRead);
 
     /// <inheritdoc/>
+    public async Task DrainAsync()
+    {
+        using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(DrainTimeMaxMs), _parts.Time);
+        foreach (var id in await Runners.Host.Result.DrainAsync(bound.Token))
+        {
+            if (Runners.Find(id) is not { } runner) continue;
+            for (var changed = runner.Changed; !bound.IsCancellationRequested && runner.Read(AwaitsOutcome); changed = runner.Changed)
+                await changed.OrCancelled(bound.Token).Ended();
+        }
+
+        bool AwaitsOutcome(GroupState state) => state.Open.Any(
+            operation => operation.Decision is null && operation.Decider != _parts.Site && !operation.Steps.Contains(SiteStep.InDoubt));
+    }
+
+    /// <inheritdoc/>
     public ValueTask DisposeAsync() => Runners.DisposeAsync();
 
     private RaftGroup GroupOf(GroupRunner runner) =>
@@ -163,6 +182,13 @@ internal sealed class RaftProtocol : IOrderedProtocol
     private async Task ReplaceSilentDecidersAsync()
     {
         var silent = _parts.Shared.Silent.For(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs));
+
+        // A site that can write nothing records no outcome either, and a stalled disk has been waited for as long already.
+        foreach (var site in _parts.Shared.Context.Mesh.Sites)
+        {
+            if (site is { IsSelf: false, Disk: >= DiskState.Stalled } && !silent.Contains(site.Name)) silent = [.. silent, site.Name];
+        }
+
         if (silent.Length == 0) return;
         foreach (var runner in LedHere)
         {

@@ -22,6 +22,9 @@ internal interface IOrderedProtocol : IReplicationProtocol
     /// <inheritdoc cref="IReplicationProtocol.OpenAsync"/>
     new Task<IOrderedGroup> OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation);
 
+    /// <summary>Before this site ends: waits a while for the outcomes that other sites cannot record without it.</summary>
+    Task DrainAsync() => Task.CompletedTask;
+
     ISiteGroup? IReplicationProtocol.Find(GroupId id) => Find(id);
 
     async Task<ISiteGroup> IReplicationProtocol.OpenAsync(ImmutableArray<string> sites, CancellationToken cancellation) =>

@@ -50,6 +50,8 @@ internal sealed class RecordedGroups(IGroupHost inner, Func<GroupId, SiteLog> lo
     public ValueTask ReadmitAsync(GroupId id, string site, CancellationToken cancellation = default) =>
         inner.ReadmitAsync(id, site, cancellation);
 
+    public Task<ImmutableArray<GroupId>> DrainAsync(CancellationToken cancellation) => inner.DrainAsync(cancellation);
+
     public Task ReclaimAsync() => inner.ReclaimAsync();
 
     public ValueTask DisposeAsync() => inner.DisposeAsync();

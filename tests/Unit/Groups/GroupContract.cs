@@ -257,17 +257,8 @@ public abstract partial class GroupContract : IAsyncLifetime
         await cluster.ProposeAsync(cutOff, "from B");
         Assert.Equal(["missed", "from B"], cluster.Machine("B", id).Entries);
 
-        // B campaigns for its lost leader. A campaign that meets C's election causes a further one.
-        var (term, since, first) = (between.Status.Term, cluster.Time.GetTimestamp(), cluster.Time.GetTimestamp());
-        while (cluster.Time.GetElapsedTime(since) < TimeSpan.FromSeconds(1.5))
-        {
-            Assert.True(cluster.Time.GetElapsedTime(first) < TimeSpan.FromSeconds(40), "C does not stay the leader");
-            await cluster.SendAsync("A", id);
-            if (cutOff.Status is var known && (known.Leader, known.Term) != ("C", term))
-                (term, since) = (known.Term, cluster.Time.GetTimestamp());
-        }
-
         // A sends nearly all, for longer than a leader takes to look for a better one.
+        var term = between.Status.Term;
         for (var begun = cluster.Time.GetTimestamp(); cluster.Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(5);)
             await cluster.SendAsync("A", id);
         await cluster.RunAsync(cutOff.BarrierAsync().AsTask());
@@ -296,10 +287,8 @@ public abstract partial class GroupContract : IAsyncLifetime
         await cluster.ProposeAsync(group, "missed");
         var cutOff = cluster.Host("B").Find(id)!;
         await cluster.ProposeAsync(cutOff, "from B");
-        var taken = cluster.Host("D").Find(id)!.Status;
+        var taken = cutOff.Status;
         Assert.Equal("D", taken.Leader);
-
-        // B campaigns for its lost leader. A campaign that meets D's election makes it forget D until the next heartbeat.
         foreach (var site in new[] { "A", "B", "C", "E" })
         {
             var member = cluster.Host(site).Find(id)!;

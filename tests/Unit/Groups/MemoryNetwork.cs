@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using Cheops.Proto;
 using Cheops.Raft;
 using Cheops.Raft.Protocol;
 
@@ -27,6 +28,12 @@ public sealed class MemoryNetwork
 
     /// <summary>The sites that the others know to be draining.</summary>
     public ImmutableHashSet<string> Draining { get; set; } = [];
+
+    /// <summary>What the others have heard of a site's disk; working for one that is not named.</summary>
+    public ConcurrentDictionary<string, DiskState> Disks { get; } = new(StringComparer.Ordinal);
+
+    /// <summary>Told when the first site asks whether the second is there.</summary>
+    public Action<string, string>? Probed { get; set; }
 
     /// <summary>What is measured of the way to a site and back; nothing for one that is not named.</summary>
     public ConcurrentDictionary<string, TimeSpan> RoundTrips { get; } = new(StringComparer.Ordinal);
@@ -148,10 +155,13 @@ public sealed class MemoryNetwork
             {
                 IsAway = network.KnowsWhoIsAway && !isUp,
                 IsDraining = network.Draining.Contains(peer),
+                Disk = network.Disks.GetValueOrDefault(peer),
                 IsBarred = network.Bars(site, peer),
                 Bars = network.Bars(peer, site),
             };
         }
+
+        public void Probe(string peer) => network.Probed?.Invoke(site, peer);
 
         public bool IsNarrowed => network.UnfitWitness is not null
             || network._transports.Keys.Any(at => network._transports.Keys.Any(other => network.Bars(at, other)));

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Consensus;
@@ -15,6 +16,7 @@ public class RaftCluster : GroupCluster
     private readonly MemoryGroups _groups;
     private readonly Dictionary<string, GroupHost> _hosts = [];
     private readonly ConcurrentDictionary<(string, GroupId), ListMachine> _machines = new();
+    private readonly Dictionary<string, (long At, long Until)> _syncs = [];
     private long _beatAt;
 
     public RaftCluster(int seed)
@@ -39,6 +41,9 @@ public class RaftCluster : GroupCluster
     /// <summary>A site whose syncs do not end.</summary>
     public string? Unsynced { get; set; }
 
+    /// <summary>How long each sync of a site takes; no time for one that is not named.</summary>
+    public Dictionary<string, TimeSpan> SyncTimes { get; } = [];
+
     public GroupOptions Options { get => _groups.Options; set => _groups.Options = value; }
 
     public override TimeProvider Time { get; }
@@ -51,6 +56,13 @@ public class RaftCluster : GroupCluster
     public override ListMachine Machine(string site, GroupId group) => _machines[(site, group)];
 
     public MemoryOperationLog Log(string site) => _groups.Logs[site];
+
+    /// <summary>A site finds the state of its disk, and tells the others.</summary>
+    public void SetDisk(string site, DiskState state)
+    {
+        _groups.DiskOf(site).State = Network.Disks[site] = state;
+        Network.Beat();
+    }
 
     public override Task StartAsync(string site) => StartAsync(site, checkpoint: null);
 
@@ -113,6 +125,11 @@ public class RaftCluster : GroupCluster
 
     private void SyncAll()
     {
-        foreach (var (_, log) in _groups.Logs.Where(pair => pair.Key != Unsynced)) log.Sync();
+        foreach (var (site, log) in _groups.Logs.Where(pair => pair.Key != Unsynced))
+        {
+            if (!SyncTimes.TryGetValue(site, out var time)) log.Sync();
+            else if (!_syncs.TryGetValue(site, out var sync) && log.DurableUntil < log.Tail) _syncs[site] = (Time.GetTimestamp(), log.Tail);
+            else if (Time.GetElapsedTime(sync.At) >= time && _syncs.Remove(site)) log.Sync(sync.Until);
+        }
     }
 }

@@ -134,6 +134,54 @@ public sealed class RaftElectionTests : IAsyncLifetime
         Assert.Equal(["C", "B"], beforeAnybodyStood.Where(message => message.Kind == GroupFrameKind.Grant).Select(message => message.From));
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(60)]
+    public async Task A_site_that_has_lost_the_leader_does_not_disturb_a_hand_over_whenever_that_begins(int syncMs)
+    {
+        for (var afterMs = 0; afterMs <= 400; afterMs += 20)
+        {
+            await using var cluster = new SimulatedCluster(afterMs) { Options = new GroupOptions(), SyncsByItself = false };
+            var (group, sent) = await LedByAAsync(cluster, syncMs);
+            cluster.Cut("A", "B", true);
+            await cluster.PassAsync(TimeSpan.FromMilliseconds(afterMs));
+            await cluster.RunAsync(group.LeadAsync("C").AsTask());
+            await cluster.PassAsync(TimeSpan.FromSeconds(3));
+            Assert.Equal((afterMs, "C"), (afterMs, Candidates(sent)));
+        }
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(100)]
+    [InlineData(200)]
+    public async Task A_lost_leader_is_replaced_in_one_election_although_votes_take_their_time(int syncMs)
+    {
+        await using var cluster = new SimulatedCluster(1) { Options = new GroupOptions(), SyncsByItself = false };
+        var (_, sent) = await LedByAAsync(cluster, syncMs);
+        await cluster.CrashAsync("A");
+        await cluster.PassAsync(TimeSpan.FromSeconds(3));
+        Assert.Equal("B", Candidates(sent));
+    }
+
+    private static async Task<(IReplicaGroup, List<(string From, GroupFrame Frame)>)> LedByAAsync(SimulatedCluster cluster, int syncMs)
+    {
+        string[] sites = ["A", "B", "C"];
+        var group = await cluster.FoundAsync(sites);
+        await cluster.RunAsync(group.LeadAsync("A").AsTask());
+        await cluster.ProposeAsync(group, "one");
+        await cluster.PassAsync(TimeSpan.FromMilliseconds(100));
+        foreach (var site in sites)
+            (cluster.Network.Delays[site], cluster.SyncTimes[site]) = (TimeSpan.FromMilliseconds(10), TimeSpan.FromMilliseconds(syncMs));
+        var sent = new List<(string From, GroupFrame Frame)>();
+        cluster.Network.Sent = (from, _, frame) => sent.Add((from, frame));
+        return (group, sent);
+    }
+
+    // One name for each election.
+    private static string Candidates(List<(string From, GroupFrame Frame)> sent) => string.Join(
+        ' ', sent.Where(one => one.Frame.Kind == GroupFrameKind.Vote).DistinctBy(one => (one.From, one.Frame.A)).Select(one => one.From));
+
     [Fact]
     public async Task Elections_take_their_time_from_the_slowest_link_of_the_group()
     {

@@ -40,6 +40,8 @@ internal sealed class HeldBarrier : IGroupHost, IReplicaGroup
 
     public Task ReclaimAsync() => Task.CompletedTask;
 
+    public Task<ImmutableArray<GroupId>> DrainAsync(CancellationToken cancellation) => Task.FromResult(ImmutableArray<GroupId>.Empty);
+
     public IReplicaGroup? Find(GroupId id) => id == Founding.Id ? this : null;
 
     public ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default) =>
