@@ -69,7 +69,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <remarks>A witness leads only where it alone has what was committed, until a site has that from it: sites go first.</remarks>
     public TimeSpan CampaignTime => _members.IsWitness ? 2 * ElectionTime : ElectionTime;
 
-    /// <summary>How long a candidate waits for votes. A voter needs two syncs, and its disk is taken to be as slow as this site's.</summary>
+    /// <summary>How long a candidate waits for votes. A voter needs two syncs, which may be as slow as this site's.</summary>
     public TimeSpan BallotTime => _site.Options.ElectionTimeMin + (3 * SlowVoteTime);
 
     /// <summary>Whether the candidate for which this site has voted last may still be waiting for votes.</summary>
