@@ -157,6 +157,23 @@ groups:
           summary: "The service {{ $labels.cheops_service }} at {{ $labels.cheops_member }} responds only with server errors"
           description: "Read the service's own log."
 
+      - alert: CheopsWritesFailing
+        expr: cheops_service_writes_failing > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The service {{ $labels.cheops_service }} at {{ $labels.cheops_member }} keeps failing replicated changes"
+          description: "Read the service's own log, and check its disk."
+
+      - alert: CheopsReplicaUnverified
+        expr: cheops_operations{state="given_up"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Changes that were given up, and that {{ $labels.cheops_member }} may have executed: {{ $value }}"
+          description: >-
+            Run 'cheops replicants check --wait'. If a replica differs, run 'cheops replicants repair --site {{ $labels.cheops_member }}
+            --wait'.
+
       - alert: CheopsReplicaDiffers
         expr: cheops_replicas_differing > 0
         for: 2m

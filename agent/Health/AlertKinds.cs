@@ -57,7 +57,8 @@ internal static class AlertKinds
             + "dismiss --all'."),
         new(
             "CheopsOperationInDoubt", Critical, AtOnce,
-            "A site cannot tell whether its service has executed a change. Later changes to the replicant wait at that site.",
+            "A site cannot tell whether its service has executed a change. If another site has accepted it, later changes to the "
+            + "replicant wait at that site.",
             "Run 'cheops operations', and look for the change in that site's service. If it is there, run 'cheops operations done ID "
             + "--site SITE'. If not, run 'cheops operations retry ID --site SITE'."),
         new(
@@ -117,6 +118,15 @@ internal static class AlertKinds
             + "A response below 500 ends the alert, and so do 5 minutes without an error. Other sites do not raise it. A service that "
             + "fails only some requests raises no alert: watch cheops_http_responses_total.",
             "Read the service's own log."),
+        new(
+            "CheopsWritesFailing", Warning, TimeSpan.FromMinutes(1),
+            "Three replicated changes have failed with server errors at a site's service, or have hung there for 5 s. The site hands "
+            + "its clients' changes to other sites meanwhile. An executed change ends the alert, and so do 30 s without a failure.",
+            "Read the service's own log, and check its disk."),
+        new(
+            "CheopsReplicaUnverified", Warning, AtOnce,
+            "A change that was in doubt has been given up for a later one. The site may have executed it, and no other site does.",
+            "Run 'cheops replicants check --wait'. If a replica differs, run 'cheops replicants repair --site SITE --wait'."),
         new(
             "CheopsReplicaDiffers", Warning, TimeSpan.FromMinutes(2),
             "A replica is missing, or differs in a field that users wrote. A change that bypassed the agent counts once its site has "

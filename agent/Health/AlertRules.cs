@@ -78,7 +78,7 @@ internal static class AlertRules
             State = "in_doubt",
             Describe = static one => new(
                 $"{Count(one, "operation is", "operations are")} in doubt at {one.Site}{Example(one)}",
-                "Look for the change in that site's service. Run 'done' if it is there, and 'retry' if not. Later changes wait until then.",
+                "Look for the change in that site's service. Run 'done' if it is there, and 'retry' if not.",
                 "cheops operations",
                 Resolve("done", one),
                 Resolve("retry", one)),
@@ -174,6 +174,24 @@ internal static class AlertRules
                 $"the service {one[Gauges.Service]} at {one.Site} has failed its last {Count(one, "request", "requests")}",
                 "Read the service's own log. The alert ends with its next response below 500, or five minutes after the last error.",
                 "cheops sites"),
+        },
+        new("CheopsWritesFailing", "services", Gauges.WritesFailing, Breach.Above, 0)
+        {
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"the service {one[Gauges.Service]} at {one.Site} keeps failing changes, so other sites execute them first",
+                "Read the service's own log, and check its disk. The alert ends with the next change that the service executes.",
+                "cheops operations"),
+        },
+        new("CheopsReplicaUnverified", "operations", Gauges.Operations, Breach.Above, 0)
+        {
+            State = "given_up",
+            Describe = static one => new(
+                $"{one.Site} may have executed {Count(one, "change that was", "changes that were")} given up{Example(one)}",
+                "Compare the replicas when that site's service works. The repair undoes what only that site has.",
+                "cheops operations",
+                "cheops replicants check --wait",
+                $"cheops replicants repair --site {one.Site} --wait"),
         },
         new("CheopsReplicaDiffers", "replicas", Gauges.Differing, Breach.Above, 0) { ForMinutes = 2, Describe = Differing },
         new("CheopsMemberLagging", "operations", Gauges.LagSeconds, Breach.Above, LagAlertSeconds)

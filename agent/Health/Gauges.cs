@@ -43,7 +43,7 @@ internal static class Gauges
     public const string Alert = "alert";
     public const string Address = "address";
 
-    private static readonly string[] OperationStates = ["pending", "failed", "in_doubt"];
+    private static readonly string[] OperationStates = ["pending", "failed", "in_doubt", "given_up"];
 
     public static readonly Gauge JoinFailed = new(
         "cheops_join_failed",
@@ -92,6 +92,13 @@ internal static class Gauges
         static now => now.Services.Select(service =>
             new Reading(service.ErrorsInARow, new MetricLabel(Member, now.Site), new MetricLabel(Service, service.Name))));
 
+    public static readonly Gauge WritesFailing = new(
+        "cheops_service_writes_failing",
+        "1 for a service of a site that is up, while it keeps failing replicated changes. Absent otherwise.",
+        static now => now.Sites.Where(site => site.IsSelf || now.StateOf(site) == "up").SelectMany(static site =>
+            site.Failing.Split(',', StringSplitOptions.RemoveEmptyEntries).Where(service => !site.Troubles.ContainsKey(service))
+                .Select(service => new Reading(1, new MetricLabel(Member, site.Name), new MetricLabel(Service, service)))));
+
     public static readonly Gauge Duplicated = new(
         "cheops_site_duplicated",
         "1 for a site whose name two machines use. Absent otherwise.",
@@ -105,8 +112,8 @@ internal static class Gauges
 
     public static readonly Gauge Operations = new(
         "cheops_operations",
-        "Operations that a site has not applied, by state: pending, failed or in_doubt. A failed one counts as failed during its "
-        + "retries. With many unfinished operations, the numbers may be 1 s old for each 10,000.",
+        "Operations that a site has not applied, by state: pending, failed, in_doubt or given_up. A failed one counts as failed "
+        + "during its retries. With many unfinished operations, the numbers may be 1 s old for each 10,000.",
         static now => now.Replication.Members.SelectMany(member => OperationStates.Select(state =>
             Of(now, member, TallyOf(member, state), new MetricLabel(State, state)))));
 
@@ -238,7 +245,8 @@ internal static class Gauges
 
     private static readonly Gauge[] All =
     [
-        Ready, LinkUp, ServiceUp, ServiceErrors, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
+        Ready, LinkUp, ServiceUp, ServiceErrors, WritesFailing, Duplicated, ClockOffset,
+        Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
         Groups, UnavailableGroups, Differing, Conflicts, FleetStopped, FleetSites,
         Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
         Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed, AddressAbsent, ReloadFailed, RestartNeeded, RedirectionUp,
@@ -279,6 +287,7 @@ internal static class Gauges
     {
         "pending" => member.Pending,
         "failed" => member.Failed,
+        "given_up" => member.GivenUp,
         _ => member.InDoubt,
     };
 

@@ -148,6 +148,9 @@ internal sealed class MemberVitals(string site)
 
     public OperationTally InDoubt { get; } = new();
 
+    /// <summary>The changes that were given up, and that its replicas may have.</summary>
+    public OperationTally GivenUp { get; } = new();
+
     /// <summary>The log entries that it lacks. Only a group's leader knows them; null where this site leads none.</summary>
     public long? LagEntries { get; set; }
 

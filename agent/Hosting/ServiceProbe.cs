@@ -1,6 +1,7 @@
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Hosting;
@@ -84,7 +85,7 @@ internal sealed class ServiceProbe(LocalService service, TimeProvider time)
         }
         catch (OperationCanceledException) when (!ending.IsCancellationRequested)
         {
-            (Trouble, _hangs) = ($"no response within {Timeouts.ServiceLookMs / 1000} s", true);
+            (Trouble, _hangs) = ($"{SiteStatus.NoResponse} {Timeouts.ServiceLookMs / 1000} s", true);
         }
 
         // A busy service has the probe in its queue, and responds to others meanwhile.

@@ -32,6 +32,11 @@ public interface IMesh
     {
     }
 
+    /// <summary>Has heartbeats tell <see cref="SiteStatus.Failing"/> from now on.</summary>
+    void AnnounceFailing(string services)
+    {
+    }
+
     /// <summary>What the operator allows other sites here. A reload replaces it.</summary>
     SitePolicy Policy => SitePolicy.Open;
 
@@ -176,6 +181,21 @@ public sealed record SiteStatus
 
     /// <summary>The services that do not answer there, each with the reason.</summary>
     public ImmutableDictionary<string, string> Troubles { get; init; } = ImmutableDictionary<string, string>.Empty;
+
+    /// <summary>How the reason in <see cref="Troubles"/> begins for a service that takes connections, and sends no response.</summary>
+    public const string NoResponse = "no response within";
+
+    /// <summary>Whether a service is known to take connections there, and to send no response.</summary>
+    public bool Hangs(string service) => Troubles.GetValueOrDefault(service)?.StartsWith(NoResponse, StringComparison.Ordinal) == true;
+
+    /// <summary>The services that respond there but keep failing replicated changes, with commas between.</summary>
+    public string Failing { get; init; } = "";
+
+    /// <summary>Whether a service is among <see cref="Failing"/>.</summary>
+    public bool IsFailing(string service) => Failing.Length > 0 && Failing.Split(',').Contains(service);
+
+    /// <summary>Whether nothing is known that would keep it from executing a change of a service now.</summary>
+    public bool IsHealthyFor(string service) => IsUpAndWritable && !Troubles.ContainsKey(service) && !IsFailing(service);
 
     /// <summary>What it allows this site, as it was heard last. Only that site enforces it.</summary>
     public Grant Grant { get; init; } = Grant.All;

@@ -88,6 +88,9 @@ public enum PeerFeature
 
     /// <summary>Ends all that a stolen site has signed, and tells whether it has.</summary>
     Thefts,
+
+    /// <summary>Gives up a change that is in doubt, and decides one in the place of a site that is up but stuck.</summary>
+    GivingUp,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -116,6 +119,7 @@ public static class PeerFeatures
         PeerFeature.Sealing or PeerFeature.NamesAgain => Proto.Operations.GroupEntry.Sealing,
         PeerFeature.Fleets or PeerFeature.SyncTrees => Proto.Operations.GroupEntry.Sealing,
         PeerFeature.Digests or PeerFeature.Thefts => Proto.Operations.GroupEntry.Digests,
+        PeerFeature.GivingUp => Proto.Operations.GroupEntry.Doubts,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

@@ -94,6 +94,9 @@ public sealed record HeartbeatStatus
     /// <summary>The services that do not answer, each with the reason.</summary>
     public ImmutableDictionary<string, string> Troubles { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>The services that respond but keep failing changes, with commas between.</summary>
+    public string Failing { get; init; } = "";
+
     /// <summary>The state of the sender's disk; working where it does not say.</summary>
     public DiskState Disk { get; init; }
 
@@ -141,7 +144,7 @@ public sealed record HeartbeatStatus
         if (!Troubles.IsEmpty) WriteMembers(json, "troubles", Troubles);
         if (!Allows.IsEmpty) WriteMembers(json, "allows", Allows);
         if (Rules.Length is > 0 and <= HeartbeatRulesLengthMax) json.WriteString("rules", Rules);
-        WriteUserServices(json);
+        WriteServiceLists(json);
         WriteDisk(json);
         json.WriteStartObject("roundTrips");
         foreach (var (name, microseconds) in RoundTrips) json.WriteNumber(name, microseconds);
@@ -188,9 +191,10 @@ public sealed record HeartbeatStatus
         if (Digests.Fleets != 0) json.WriteNumber("fleets", Digests.Fleets);
     }
 
-    private void WriteUserServices(Utf8JsonWriter json)
+    private void WriteServiceLists(Utf8JsonWriter json)
     {
         if (UserServices.Length > 0) json.WriteString("users", UserServices);
+        if (Failing.Length > 0) json.WriteString("failing", Failing);
     }
 
     private void WriteDisk(Utf8JsonWriter json)
@@ -208,8 +212,8 @@ public sealed record HeartbeatStatus
         _ => DiskState.Failed,
     };
 
-    private static string UserServicesIn(JsonElement root) =>
-        root.TryGetProperty("users", out var users) && users.GetString() is { } text
+    private static string ServicesIn(JsonElement root, string member) =>
+        root.TryGetProperty(member, out var names) && names.GetString() is { } text
             ? string.Join(',', text.Split(',').Where(static name => Scopes.ScopeParser.IsName(name)).Take(Bounds.HeartbeatServicesMax))
             : "";
 
@@ -262,7 +266,8 @@ public sealed record HeartbeatStatus
                 Rules = root.TryGetProperty("rules", out var rules) && rules.GetString() is { Length: <= HeartbeatRulesLengthMax } t
                     ? Printable(t)
                     : "",
-                UserServices = UserServicesIn(root),
+                UserServices = ServicesIn(root, "users"),
+                Failing = ServicesIn(root, "failing"),
                 Disk = DiskIn(root),
                 RoundTrips = Members(root, "roundTrips", Bounds.SiteCountMax, value => Math.Clamp(value.GetInt64(), 0, 3_600_000_000)),
             };

@@ -13,6 +13,8 @@ public enum Decision : byte
     NotExecuted = 3,
     /// <summary>The replicant is another group's by now, and so is the operation: no site decides it here. Told by no entry.</summary>
     Moved = 4,
+    /// <summary>It was in doubt when a later change needed its place. No further site executes it.</summary>
+    GivenUp = 5,
 }
 
 /// <summary>What became of an operation at a site that follows.</summary>
@@ -32,7 +34,7 @@ public enum SiteResult : byte
 public abstract record GroupEntry
 {
     /// <summary>The newest version that this agent reads; older ones it reads too. Each site tells its own in its heartbeats.</summary>
-    public const byte Newest = 12;
+    public const byte Newest = 13;
 
     /// <summary>The first version whose readers assert every user as it is (<see cref="UserNames"/>).</summary>
     public const byte WideUsers = 5;
@@ -51,6 +53,9 @@ public abstract record GroupEntry
 
     /// <summary>The first version whose readers find <see cref="ServiceResult.Generated"/> in a sealed response.</summary>
     public const byte Digests = 12;
+
+    /// <summary>The first version whose readers know <see cref="Resolve.GiveUp"/> and <see cref="Decision.GivenUp"/>.</summary>
+    public const byte Doubts = 13;
 
     private protected GroupEntry()
     {
@@ -311,6 +316,8 @@ public enum Resolve : byte
     Done = 3,
     /// <summary>In entries only: if it still waits, the site may use its own credential. Otherwise nothing changes.</summary>
     Permit = 4,
+    /// <summary>In entries only: if it is an undecided change that is still in doubt at the site, it is given up.</summary>
+    GiveUp = 5,
 }
 
 /// <summary>A person has resolved what failed, or is in doubt, at a site.</summary>
@@ -325,7 +332,12 @@ public sealed record ResolvedEntry(OperationId Id, string Site, Resolve How, str
     public const string Superseded = "superseded";
 
     /// <inheritdoc/>
-    public override byte Needs => How == Resolve.Permit ? Operators : (byte)1;
+    public override byte Needs => How switch
+    {
+        Resolve.Permit => Operators,
+        Resolve.GiveUp => Doubts,
+        _ => 1,
+    };
 
     private protected override byte Tag => 5;
 

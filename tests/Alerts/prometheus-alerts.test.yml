@@ -307,6 +307,37 @@ tests:
               description: "Run 'cheops ping Site2', which names the step that fails. If the site is lost, run 'cheops sites remove Site2'."
       - {alertname: CheopsSiteDown, eval_time: 10m}
 
+  - name: CheopsWritesFailing
+    interval: 1m
+    input_series:
+      - {series: 'cheops_service_writes_failing{cheops_member="Site2",cheops_service="dns",instance="a:7070"}', values: "_x2 1+0x5 stale"}
+    alert_rule_test:
+      - {alertname: CheopsWritesFailing, eval_time: 2m}
+      - alertname: CheopsWritesFailing
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, cheops_member: Site2, cheops_service: dns, instance: "a:7070"}
+            exp_annotations:
+              summary: "The service dns at Site2 keeps failing replicated changes"
+              description: "Read the service's own log, and check its disk."
+      - {alertname: CheopsWritesFailing, eval_time: 10m}
+
+  - name: CheopsReplicaUnverified
+    interval: 1m
+    input_series:
+      - {series: 'cheops_operations{cheops_member="Site2",state="given_up",instance="a:7070"}', values: "0+0x1 2+0x7 0+0x2"}
+      - {series: 'cheops_operations{cheops_member="Site2",state="pending",instance="a:7070"}', values: "9+0x12"}
+    alert_rule_test:
+      - {alertname: CheopsReplicaUnverified, eval_time: 1m}
+      - alertname: CheopsReplicaUnverified
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, cheops_member: Site2, state: given_up, instance: "a:7070"}
+            exp_annotations:
+              summary: "Changes that were given up, and that Site2 may have executed: 2"
+              description: "Run 'cheops replicants check --wait'. If a replica differs, run 'cheops replicants repair --site Site2 --wait'."
+      - {alertname: CheopsReplicaUnverified, eval_time: 10m}
+
   - name: CheopsReplicaDiffers
     interval: 1m
     input_series:

@@ -74,6 +74,10 @@ internal sealed class GroupMemberInfo
 
     public long InDoubtOperations { get; set; }
 
+    /// <summary>The changes that were given up, and that the site's replicas may have. Left out for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long GivenUpOperations { get; set; }
+
     /// <summary>The age of the oldest pending operation.</summary>
     public double OldestSeconds { get; set; }
 

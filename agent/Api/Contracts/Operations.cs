@@ -66,7 +66,9 @@ internal sealed class OperationInfo : ApiBody
 /// <summary>How far one site is with an operation.</summary>
 internal sealed class StepInfo
 {
-    /// <summary>Such as <c>pending</c>, <c>applied</c>, <c>failed</c>, <c>in-doubt</c>, <c>skipped</c> or <c>refused</c>.</summary>
+    /// <summary>
+    /// Such as <c>pending</c>, <c>applied</c>, <c>failed</c>, <c>in-doubt</c>, <c>unverified</c>, <c>skipped</c> or <c>refused</c>.
+    /// </summary>
     public string Step { get; set; } = "";
 
     /// <summary>The status code of the service's response.</summary>

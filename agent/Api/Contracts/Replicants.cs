@@ -121,6 +121,10 @@ internal sealed class ReplicaInfo
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long InDoubtOperations { get; set; }
 
+    /// <summary>The changes that were given up, and that the replica may have. It is unverified meanwhile. Left out for none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long GivenUpOperations { get; set; }
+
     /// <summary>
     /// <c>known</c>, <c>knownByNameOnly</c>, <c>same</c>, <c>unconfirmed</c>, <c>awaited</c>, <c>behind</c>, <c>missing</c>, <c>differs</c>
     /// or <c>unknown</c>.

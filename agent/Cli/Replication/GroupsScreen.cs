@@ -59,7 +59,8 @@ internal static class GroupsScreen
 
         if (member.FailedOperations > 0) parts.Add($"{member.FailedOperations} failed");
         if (member.InDoubtOperations > 0) parts.Add($"{member.InDoubtOperations} in doubt");
-        if (member.FailedOperations + member.InDoubtOperations > 0) style = Style.Error;
+        if (member.GivenUpOperations > 0) parts.Add($"{member.GivenUpOperations} given up");
+        if (member.FailedOperations + member.InDoubtOperations + member.GivenUpOperations > 0) style = Style.Error;
         if (member.PendingOperations > 0) parts.Add($"{member.PendingOperations} pending for {Age.OfSeconds(member.OldestSeconds)}");
         if (member.LagEntries is > 0 and var lag) parts.Add($"log {lag} behind");
         return parts.Count == 0 ? "up to date" : new Styled(string.Join(", ", parts), style);

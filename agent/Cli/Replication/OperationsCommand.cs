@@ -34,17 +34,19 @@ internal static class OperationsCommand
                          'cheops operations retry', or run 'cheops operations skip'.
               in-doubt   The agent cannot tell whether a service executed it. Look at that service. Run
                          'cheops operations done' if it did, and 'cheops operations retry' if it did not.
+              given up   It was undecided and in doubt when a later change came, so no other site executes it.
+                         The replica at that site is unverified until a check finds it equal, or a repair.
               moving     It changes a replicant's sites or operator.
 
             --all adds the operations that have finished recently:
               done          All sites have executed it.
               skipped       Some site has left it out.
               refused       The first site's service refused it, so no site executed it.
-              not executed  It was given up before any service executed it.
+              not executed  It ended before any service executed it.
               moved         The replicant's sites changed first, so its new group has taken the operation over.
 
-            A pipe and JSON give a state for each site instead: pending, applied, failed, in-doubt, skipped, or
-            removed for a site that was removed.
+            A pipe and JSON give a state for each site instead: pending, applied, failed, in-doubt, unverified,
+            skipped, or removed for a site that was removed.
             """,
         Options = [Everything, Watch, Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops operations", "cheops operations --watch", "cheops operations --all -o json"],

@@ -43,7 +43,7 @@ internal static class OperationsScreen
             {
                 // Many operations wait for one reason, which is shown at the oldest.
                 if (OperationsCommand.ReasonOf(step) is not { Length: > 0 } reason) continue;
-                if (one.IsStuck && step.Step is "failed" or "in-doubt") row.Note($"{site}: {reason}", Style.Error);
+                if (one.IsStuck && step.Step is "failed" or "in-doubt" or "unverified") row.Note($"{site}: {reason}", Style.Error);
                 else if (step.Step == "pending" && reasons.Add($"{site} {reason}")) row.Note($"{site}: {reason}", Style.Warning);
             }
         }
@@ -57,6 +57,18 @@ internal static class OperationsScreen
         if (Sorted(screen, operations).Find(static one => one.IsStuck) is not { } stuck) return;
         var (id, site) = (screen.Id(Text(stuck.Operation.Id)), stuck.Sites[0]);
         var choices = new TerminalTable { KeepsOrder = true, Indent = "  " };
+        if (stuck.Operation is { Decision: "givenUp", Replicant: var path, Service: var service })
+        {
+            AddFor("compare the replicas", "check");
+            AddFor("undo it", "repair", "--site", site);
+            AddFor("give it to all sites", "repair", "--from", site);
+            screen.Text.Line().Line($"{id} was given up, and only {site} may have executed it:").Append(choices.Render());
+            return;
+
+            void AddFor(string what, string verb, params string[] options) =>
+                choices.Add($"{what}:", new(screen.Command($"replicants {verb}", [path, "-s", service, .. options]), Style.Strong));
+        }
+
         Add("execute it again", "retry");
         Add("leave it out", "skip");
         Add("it was executed", "done");
@@ -88,9 +100,10 @@ internal static class OperationsScreen
 
             if (operation.Kind == "move") (State, Sites) = (new("moving", Style.Warning), With("joining", "leaving"));
             else if (With("failed") is [_, ..] failed) (State, Sites) = (new("failed", Style.Error), failed);
+            else if (With("unverified") is [_, ..] unverified) (State, Sites) = (new("given up", Style.Error), unverified);
             else if (With("in-doubt") is [_, ..] inDoubt) (State, Sites) = (new("in-doubt", Style.Error), inDoubt);
             else if (!isFinished) (State, Sites) = (new(decision == "none" ? "undecided" : "pending", Style.Warning), With("pending"));
-            else if (decision != "accepted") (State, Sites) = (decision == "notExecuted" ? "not executed" : decision, []);
+            else if (decision != "accepted") (State, Sites) = (WordsFor(decision), []);
             else (State, Sites) = With("skipped") is [_, ..] skipped ? ("skipped", skipped) : ("done", []);
         }
 
@@ -108,6 +121,13 @@ internal static class OperationsScreen
         public bool IsStuck => State.Style == Style.Error;
 
         public string Done => Operation.Kind == "move" ? "-" : $"{With("applied").Count}/{Operation.Sites.Count}";
+
+        private static string WordsFor(string decision) => decision switch
+        {
+            "notExecuted" => "not executed",
+            "givenUp" => "given up",
+            _ => decision,
+        };
 
         private List<string> With(params string[] steps) =>
             [.. Operation.Sites.Keys.Where(site => steps.Contains(Operation.Sites[site].Step))];

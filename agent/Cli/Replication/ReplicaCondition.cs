@@ -38,6 +38,7 @@ internal sealed class ReplicaCondition(string site, ReplicaInfo replica, Styled 
         _ when replica.FailedOperations > 0 => new Styled("failed", Style.Error),
         _ when replica.InDoubtOperations > 0 => new Styled("in-doubt", Style.Error),
         ("missing" or "differs") and var state => new Styled(state, Style.Error),
+        _ when replica.GivenUpOperations > 0 => new Styled("unverified", Style.Error),
         _ when replica.NotAllowed is not null => new Styled("not allowed", Style.Error),
         _ when sites.TroubleOf(site) is { Length: > 0 } state => new Styled(state, Style.Warning),
         _ when sites.IsUnresponsive(site, service) => new Styled("service down", Style.Warning),

@@ -127,6 +127,11 @@ internal static class ReplicantScreen
         return replica.Word.Text switch
         {
             "ready" or "behind" or "not created yet" or "failed" or "in-doubt" => [],
+            "unverified" =>
+            [
+                $"The replica at {site} may have a change that was given up. To compare it, and undo that change:",
+                screen.Command("replicants repair", [.. name, "--site", site]),
+            ],
             "missing" or "differs" when replicant.Finding is { Wrong: [_, ..] wrong } => wrong.Contains(site)
                 ? [$"The replica at {site} is wrong. To repair it:", screen.Command("replicants repair", [.. name, "--site", site])]
                 : [],
@@ -140,7 +145,7 @@ internal static class ReplicantScreen
 
             // The others differ from a replica that lacks a change, and a repair from here would be refused.
             "missing" or "differs" when replicant.Replicas.GetValueOrDefault(replicant.Site) is { } own
-                && own.PendingOperations + own.FailedOperations + own.InDoubtOperations > 0 => [],
+                && own.PendingOperations + own.FailedOperations + own.InDoubtOperations + own.GivenUpOperations > 0 => [],
             "missing" or "differs" =>
                 [$"If this site's replica is right, give {site} the same:", screen.Command("replicants repair", name)],
             "unconfirmed" when isHere =>

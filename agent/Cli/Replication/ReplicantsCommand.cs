@@ -28,6 +28,7 @@ internal static class ReplicantsCommand
               not created yet   The site has yet to execute the create. JSON says awaited.
               behind            The site has yet to execute some changes.
               failed, in-doubt  An operation at the site must be resolved. See 'cheops operations'.
+              unverified        The replica may have a change that was given up. See 'cheops operations'.
               missing           The replica was refused, deleted or replaced. Run 'cheops replicants repair'.
               differs           The replica has other values. Run 'cheops replicants repair'.
               unconfirmed       The site's resource may not be the replica. See 'cheops replicants confirm'.

@@ -64,6 +64,9 @@ internal static class ResolveCommands
 
             For a create, give --local-id with the id that the site's service assigned. For a POST that created
             nothing, give --local-id none.
+
+            An operation that was given up for a later change is refused. To give all sites the replica that has
+            the change, run 'cheops replicants repair REPLICANT --from SITE'.
             """,
     };
 

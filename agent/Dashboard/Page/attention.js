@@ -7,14 +7,14 @@ import { card, command, failure, html, resourceLink, state } from "./parts.js";
 const LIMIT = 50;
 
 /**
- * The operations that have failed or are in doubt. The agent selects them, since a backlog would push them out of the whole list.
+ * The operations that need a person. The agent selects them, since a backlog would push them out of the whole list.
  * @param {number} limit
  * @returns {Polled<Operations>}
  */
 export const useUnresolved = limit => usePoll(api("operations", { unresolved: "1", limit: String(limit) }));
 
 /** @param {Step} step */
-export const isUnresolved = ({ step }) => step === "failed" || step === "in-doubt";
+export const isUnresolved = ({ step }) => ["failed", "in-doubt", "unverified"].includes(step);
 
 /**
  * One item for each site at which an operation needs a decision.
@@ -41,6 +41,20 @@ export function unresolvedItems(operation, status) {
   }
 
   return Object.entries(operation.sites).filter(([, step]) => isUnresolved(step)).map(([site, step]) => {
+    if (step.step === "unverified") {
+      /** @type {(verb: string, ...more: string[]) => string} */
+      const onReplicant = (verb, ...more) => cheops("replicants", verb, replicant, "-s", service, ...more);
+      return html`
+        <li key="${id} ${site}">
+          <h3>${state("warn", `Unverified at ${site}`)} <code>${operation.request}</code></h3>${facts}
+          <p>This operation was given up for a later change. The service at ${site} may have executed it, and no other site does.</p>
+          ${step.answer && html`<pre>${step.answer}</pre>`}
+          ${command(onReplicant("check"), "Compare the replicas")}
+          ${command(onReplicant("repair", "--site", site), "If they differ, undo the operation")}
+          ${command(onReplicant("repair", "--from", site), `Or give all sites the replica of ${site}`)}
+        </li>`;
+    }
+
     const isFailed = step.step === "failed";
     /** @type {(verb: string, ...more: string[]) => string} */
     const resolve = (verb, ...more) => cheops("operations", verb, id, "--site", site, ...more);
@@ -49,7 +63,7 @@ export function unresolvedItems(operation, status) {
         <h3>${state("bad", `${isFailed ? "Failed" : "In doubt"} at ${site}`)} <code>${operation.request}</code></h3>${facts}
         <p>${isFailed
           ? `The service at ${site} reported an error${step.status ? ` (status ${step.status})` : ""}, so the replicas may differ.`
-          : `The service at ${site} may have executed this operation. Check the service: later changes wait for your decision.`}
+          : `The service at ${site} may have executed this operation. Check the service, and decide.`}
         </p>
         ${step.answer && html`<pre>${step.answer}</pre>`}
         ${command(resolve("retry"), isFailed ? "Fix the cause, then retry" : "If the operation was not executed, retry")}

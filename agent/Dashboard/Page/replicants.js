@@ -38,6 +38,7 @@ function useSurroundings() {
  * @param {Step | undefined} unresolved
  */
 function conditionOf({ state, notAllowed, pendingOperations }, service, site, unresolved) {
+  if (unresolved?.step === "unverified") return { tone: "warn", word: "unverified" };
   if (unresolved) return { tone: "bad", word: unresolved.step === "failed" ? "operation failed" : "operation in doubt" };
   if (state === "missing" || state === "differs") return { tone: "bad", word: state };
   if (notAllowed) return { tone: "bad", word: "not allowed" };

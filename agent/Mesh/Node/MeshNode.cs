@@ -294,6 +294,14 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         Beat();
     }
 
+    /// <inheritdoc/>
+    public void AnnounceFailing(string services)
+    {
+        if (!_own.SetFailing(services)) return;
+        Publish();
+        Beat();
+    }
+
     /// <summary>Changes the state of this site's disk.</summary>
     public void SetDisk(DiskState disk)
     {

@@ -13,6 +13,7 @@ internal sealed class OwnStatus(MeshOptions options)
     private volatile ImmutableDictionary<string, string> _services = options.Services;
     private volatile ImmutableDictionary<string, string> _troubles = ImmutableDictionary<string, string>.Empty;
     private volatile DiskState _disk;
+    private volatile string _failing = "";
     private volatile bool _isDraining, _tellsUnlinked;
 
     private sealed record SiteData(string Incarnation, string SealingKey);
@@ -29,6 +30,9 @@ internal sealed class OwnStatus(MeshOptions options)
     public void SetServices(ImmutableDictionary<string, string> services) => _services = services;
 
     public void SetTroubles(ImmutableDictionary<string, string> troubles) => _troubles = troubles;
+
+    /// <returns>Whether that is news.</returns>
+    public bool SetFailing(string services) => Interlocked.Exchange(ref _failing, services) != services;
 
     public void SetDisk(DiskState disk) => _disk = disk;
 
@@ -56,6 +60,7 @@ internal sealed class OwnStatus(MeshOptions options)
             Disk = _disk,
             Services = _services,
             Troubles = _troubles,
+            Failing = _failing,
             RoundTrips = peers.Where(static site => site.RoundTrip is not null)
                 .ToImmutableDictionary(static site => site.Name, static site => (long)site.RoundTrip!.Value.TotalMicroseconds),
         };
@@ -77,6 +82,7 @@ internal sealed class OwnStatus(MeshOptions options)
         Disk = _disk,
         Services = _services,
         Troubles = _troubles,
+        Failing = _failing,
         AgentVersion = options.AgentVersion,
         Incarnation = _data.Incarnation,
         SealingKey = _data.SealingKey,

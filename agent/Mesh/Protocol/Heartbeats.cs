@@ -99,6 +99,7 @@ internal sealed class Heartbeats(
                     HoldsReplicants = PeerStatus.HoldsReplicants,
                     EntryVersion = liveness.HeardUs < 0 ? (byte)0 : PeerStatus.EntriesRead,
                     Troubles = PeerStatus.Troubles,
+                    Failing = PeerStatus.Failing,
                     Grant = PeerStatus.Allows.IsEmpty ? Grant.All : new Grant(PeerStatus.Allows),
                     Policy = PolicyOf(PeerStatus.Rules),
                     Relays = PeerStatus.Relays,

@@ -10,6 +10,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -22,8 +23,7 @@ namespace Cheops.Agent.Replication.Admin;
 /// </remarks>
 internal sealed class CheckCommand(
     ReplicationContext context, ReplicantFinder finder, ResourceIndex index, ReplicaChecks checks, GoneReplicants gone,
-    SiteChecking checking, StartHold? hold,
-    FleetCommands fleets)
+    SiteChecking checking, StartHold? hold, FleetCommands fleets)
 {
     /// <summary>Most replicants whose records a check holds at a time.</summary>
     internal const int CheckBatchSize = 1_000;
@@ -88,6 +88,7 @@ internal sealed class CheckCommand(
     // Only a verdict knows which site is wrong. Where all fields are equal, it can only end a finding.
     private async Task<Result> JudgeAsync(ReplicantRecord record, ImmutableArray<ReplicaCheck> sites, CancellationToken cancellation)
     {
+        await checking.GivenUp.VerifyAsync(record, cancellation).IgnoringErrors();
         var finding = index.Notes.FindingOn(record);
         var isEqual = sites.All(static check => check.State == ReplicaState.Same)
             && context.ResourceOf(record) is not { Copy.Refused.Length: > 0 };

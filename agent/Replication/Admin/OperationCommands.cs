@@ -71,6 +71,7 @@ internal sealed class OperationCommands(
         var (site, hasMadeNothing) = (request.Query.GetValueOrDefault("site", _site), request.Parameter("localId") == NoId);
         var localId = hasMadeNothing ? "" : request.Parameter("localId");
         if (!operation.Sites.Contains(site)) return ApiRequests.NoMember(_site, site, operation.Sites);
+        if (how != Resolve.Skip && operation.IsGivenUp) return GivenUp(operation);
         var (step, resolution) = (operation.StepAt(site), new OperationResolution(id, site, how, how == Resolve.Done ? localId : ""));
         if (how == Resolve.Skip && step == SiteStep.Pending && await waits.GiveUpAsync(group.Id, operation, site) is { } run)
             return Show(group, operation, request, gaveUp: run);
@@ -100,9 +101,20 @@ internal sealed class OperationCommands(
             await group.ResolveAsync(resolution, deadline.Token);
         }
 
-        context.Events.Publish(new ReplicaSuspected(operation.Key));
-        return Show(group, group.Find(id) ?? operation, request);
+        return ShowResolved(group, group.Find(id) ?? operation, how, request);
     }
+
+    // A later change may have come first in the log.
+    private ApiAnswer ShowResolved(ISiteGroup group, OperationView operation, Resolve how, ApiRequest request)
+    {
+        context.Events.Publish(new ReplicaSuspected(operation.Key));
+        return how != Resolve.Skip && operation.IsGivenUp ? GivenUp(operation) : Show(group, operation, request);
+    }
+
+    private ApiAnswer GivenUp(OperationView operation) => NothingToResolve(
+        $"operation {operation.Id} was given up for a later change, so no other site executes it. If {operation.Decider} has the change "
+        + "and all sites should, send the request again, or run "
+        + Shell.Advice($"cheops replicants repair --from {operation.Decider}", operation.Key.DisplayPath(), "-s", operation.Key.Service));
 
     /// <inheritdoc cref="RetryAllCommand.RunAsync"/>
     public Task<ApiAnswer> RetryAllAsync(ApiRequest request) => new RetryAllCommand(context, groups, hasCredential).RunAsync(request);

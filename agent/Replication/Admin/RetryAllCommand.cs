@@ -90,6 +90,7 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
     private string? WhyLeftOut(OperationView operation, string site) => operation.StepAt(site) switch
     {
         SiteStep.InDoubt => "the operation is in doubt, and may have been executed",
+        SiteStep.Failed when operation.IsGivenUp => "the operation was given up",
         SiteStep.Failed => "the service has refused the operation, and a retry may undo later changes",
         _ when operation.Decision != Decision.Accepted => "no site has accepted the operation",
         _ when context.ResourceOf(operation.Key, operation.Resource) is { IsOfUser: true } =>

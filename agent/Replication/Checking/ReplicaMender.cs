@@ -56,7 +56,7 @@ internal enum MendMode : byte
 /// </remarks>
 internal sealed class ReplicaMender(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaJudge judge, RepairOutcomes outcomes,
-    ReplicaChecks checks)
+    ReplicaChecks checks, GivenUpChanges givenUp)
 {
     /// <summary>Most fields that a repair names. One of more has all fields repaired.</summary>
     private const int NamedFieldsMax = 128;
@@ -65,6 +65,20 @@ internal sealed class ReplicaMender(
     public Func<ReplicantRecord, string, Task<bool>> HasOwnValues { get; set; } = static (_, _) => Task.FromResult(false);
 
     public async Task<MendResult> MendAsync(ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
+    {
+        var result = await MendByVerdictAsync(key, site, mode, cancellation);
+        if (mode == MendMode.Automatic || result.State is not (MendState.Right or MendState.Mended) || !IsUnverified()) return result;
+
+        // A verdict covers only the fields that accepted changes have written.
+        await givenUp.VerifyAsync(index.Find(key)!, cancellation);
+        return !IsUnverified() ? result : new(
+            MendState.Unmended,
+            $"{site} may have a change that was given up. Name the right site: {key.Advice("repair", "--from", "SITE")}");
+
+        bool IsUnverified() => index.Find(key) is { } record && groups.Find(record.Group)?.BacklogOf(key).IsUnverifiedAt(site) == true;
+    }
+
+    private async Task<MendResult> MendByVerdictAsync(ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
     {
         var judgement = await judge.JudgeAsync(key);
         if (index.Find(key) is not { } record || groups.Find(record.Group) is not { } group) return new(MendState.Right);

@@ -34,7 +34,8 @@ internal sealed class SiteChecking
         Sweep = new(context, groups, index, looks, Judge, _suspicions, recent, modeOf) { HadReplicants = index.Any };
         LeftOut = new(context, groups, index);
         Reports = new(context, groups, index.Notes, LeftOut);
-        Mender = new(context, groups, index, Judge, outcomes, checks);
+        GivenUp = new(context, groups, index, checks);
+        Mender = new(context, groups, index, Judge, outcomes, checks, GivenUp);
         Mends = new(context, groups, index, Mender);
         SelfRepair = new(context, index.Notes, looks.Writes, Mends, modeOf);
         Passing = new(context, index, instance, looks, _suspicions, creates, reach);
@@ -55,6 +56,8 @@ internal sealed class SiteChecking
     public LeftOutSites LeftOut { get; }
 
     public HealthReports Reports { get; }
+
+    public GivenUpChanges GivenUp { get; }
 
     public ReplicaMender Mender { get; }
 
@@ -113,6 +116,7 @@ internal sealed class SiteChecking
         Sweep.Tick();
         _suspicions.Tick();
         SelfRepair.Tick();
+        GivenUp.Tick();
         Reports.Tick();
     }
 

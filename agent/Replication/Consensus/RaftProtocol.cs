@@ -30,6 +30,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
     private readonly FormerGroups _former;
     private readonly WitnessSearch _witnesses;
     private readonly Narrowings _narrowings;
+    private readonly StuckOperations _stuck;
     private int _ticks;
     private bool _isDiskReported;
     private bool _isReplayOver;
@@ -57,6 +58,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
         _remover = new SiteRemover(context, Runners, goneSites);
         _witnesses = new WitnessSearch(_parts);
         _narrowings = new Narrowings(_parts, Mover, _returns);
+        _stuck = new StuckOperations(_parts);
         Recovery = new TableRecovery(parts.Index, Runners, context);
         Administration = new RaftAdministration(context.Site, Runners, Mover, _remover);
     }
@@ -109,6 +111,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
         _remover.Tick();
         _returns.Tick();
         _narrowings.Tick();
+        _stuck.Tick();
         await ReplaceSilentDecidersAsync();
         foreach (var runner in LedHere) await _remover.TryRecordAsync(runner);
 

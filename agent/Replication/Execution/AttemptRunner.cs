@@ -165,8 +165,27 @@ internal sealed class AttemptRunner(
             return new(gone);
         }
 
+        return DecideOrRetry(attempt with { Job = job }, reply, outcome);
+    }
+
+    private AttemptResult DecideOrRetry(Attempt attempt, ServiceReply reply, ExecutionOutcome outcome)
+    {
+        var (job, execution, retry, _) = attempt;
         if (!ShouldDecideAgain(job, retry, reply, outcome.Kind)) return new(outcome);
-        retry.MayBeExecuted = true;
+        if (job.MayGiveUp && retry.IsSecondTry)
+        {
+            // A service that has had the request twice will not do better. One that is restarting may.
+            var isTurnedAway = reply.Kind == ReplyKind.Unreachable || ServiceStatus.IsUnprocessed(reply.Response?.Status ?? 0);
+            if (!isTurnedAway && !job.View.IsTakenOver) return new(outcome);
+
+            // The replaced site may have executed what a read rules out here.
+            if (!isTurnedAway && job.Operation.Kind != OperationKind.Create && execution.HoldsUpLater)
+                return new(outcome with { Kind = OutcomeKind.InDoubt });
+            execution.ReportWaiting(reply.Describe());
+            if (isTurnedAway) execution.ReleaseClient();
+        }
+
+        (retry.MayBeExecuted, retry.IsSecondTry) = (true, true);
         retry.Unchanged ??= job.Before?.Reply.Response;
         return AttemptResult.RetryLater;
     }

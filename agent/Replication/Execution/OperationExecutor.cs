@@ -159,7 +159,7 @@ internal sealed class OperationExecutor
         if (known is null or { Kind: OutcomeKind.InDoubt }) known = await _resolver.ResolveRefusedAsync(job, _context.Closing);
         if (known is not { Kind: OutcomeKind.Done or OutcomeKind.InDoubt }) return null;
         var reason = $"the operation may have been executed at {_context.Site} before {job.View.Decider} "
-            + $"took over and refused it";
+            + (job.View.IsGivenUp ? "took over" : "took over and refused it");
         return known.Result with { Excerpt = Excerpts.Of(reason) };
     }
 

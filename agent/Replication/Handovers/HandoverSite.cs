@@ -131,7 +131,9 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
             {
                 var step = operation.StepAt(site);
                 var isLost = step == SiteStep.Failed && handover.Source != handover.Target && handover.To.Contains(site);
-                var said = $"operation {operation.Id} on the replicant is {OperationView.NameOf(step)} at {site}";
+                var said = $"operation {operation.Id} on the replicant is {operation.NameAt(site)} at {site}";
+                if (isLost && operation.IsGivenUp)
+                    throw new CommandException(409, $"{said}: run {handover.Key.Advice("repair", "--site", site)} first");
                 if (isLost || step == SiteStep.InDoubt)
                     throw new CommandException(409, $"{said}: resolve the operation first, with 'cheops operations retry' or 'skip'");
                 if (operation.IsOpenAt(site)) waiting ??= said;

@@ -90,8 +90,14 @@ public sealed record OperationView
     /// <summary>The sites known to have executed the operation without a remark, before their reports are committed.</summary>
     public ImmutableArray<string> Reported { get; init; } = [];
 
-    /// <summary>Whether the decision is that no site executes the operation.</summary>
-    public bool IsRefused => Decision is Proto.Operations.Decision.Refused or Proto.Operations.Decision.NotExecuted;
+    /// <summary>Whether the decision is that no further site executes the operation.</summary>
+    public bool IsRefused => Decision is Proto.Operations.Decision.Refused or Proto.Operations.Decision.NotExecuted || IsGivenUp;
+
+    /// <summary>Whether it has made way for a later change. It counts as failed at each site that may have executed it.</summary>
+    public bool IsGivenUp => Decision == Proto.Operations.Decision.GivenUp;
+
+    /// <summary>Whether it is undecided, and in doubt at its deciding site.</summary>
+    public bool IsUndecidable => Decision is null && StepAt(Decider) == SiteStep.InDoubt;
 
     /// <summary>Whether its origin was removed while it decided the operation, and so has never reported what it has executed.</summary>
     public bool LacksOriginsReport => IsTakenOver && Sites.Contains(Origin) && ResultAt(Origin) is null;
@@ -99,6 +105,9 @@ public sealed record OperationView
     /// <summary>Whether it is a POST that has shown no id. Without a profile, an action is recorded as such a create.</summary>
     public bool MayBeAction =>
         Kind == OperationKind.Create && (Key.MetaId.Length == 0 || (OperationId.TryParse(Key.MetaId, out var id) && id == Id));
+
+    /// <summary>Whether its path is the item's own, so that a read of the item shows what it has changed.</summary>
+    public bool IsOfItem => Target.Split('?')[0].TrimEnd('/').EndsWith($"/{Key.MetaId}", StringComparison.Ordinal);
 
     /// <summary>Whether it is a create that has made its resource outside the default tenant. Its path names another resource.</summary>
     public bool IsInOtherTenant => Kind == OperationKind.Create && ResultAt(Decider)?.Identity == ServiceResult.OfOtherTenant;
@@ -117,6 +126,9 @@ public sealed record OperationView
 
     /// <summary>The state at a site; a site outside the group has skipped it.</summary>
     public SiteStep StepAt(string site) => Sites.IndexOf(site) is >= 0 and var at ? Steps[at] : SiteStep.Skipped;
+
+    /// <summary>Whether it was given up, and a site's replica may have it all the same.</summary>
+    public bool IsUnverifiedAt(string site) => IsGivenUp && StepAt(site) == SiteStep.Failed;
 
     /// <summary>Whether a site has applied it as a user's request, and has so renewed its baseline.</summary>
     public bool HasRenewedAt(string site) => StepAt(site) == SiteStep.Applied && !IsLapse && Makes == Id;
@@ -149,7 +161,11 @@ public sealed record OperationView
         : this;
 
     /// <summary>The value of the header <c>Cheops-Replicas</c>: <c>Site1=applied; Site2=pending</c>.</summary>
-    public string Describe() => string.Join("; ", Sites.Select((site, at) => $"{site}={WordFor(Steps[at], Results[at])}"));
+    public string Describe() =>
+        string.Join("; ", Sites.Select((site, at) => $"{site}={(IsGivenUp ? NameAt(site) : WordFor(Steps[at], Results[at]))}"));
+
+    /// <summary>The public word for the state at a site.</summary>
+    public string NameAt(string site) => IsUnverifiedAt(site) ? "unverified" : NameOf(StepAt(site));
 
     /// <summary>The public word for a state.</summary>
     public static string NameOf(SiteStep step) => step switch

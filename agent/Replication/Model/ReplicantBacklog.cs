@@ -26,6 +26,9 @@ internal readonly record struct ReplicantBacklog(ImmutableArray<OperationView> Q
     /// <summary>Whether a site's replica lacks an operation that has failed there.</summary>
     public bool HasFailedAt(string site) => Failed.Any(operation => operation.StepAt(site) == SiteStep.Failed);
 
+    /// <summary>Whether a site's replica may have a change that was given up.</summary>
+    public bool IsUnverifiedAt(string site) => Failed.Any(operation => operation.IsUnverifiedAt(site));
+
     /// <summary>Whether a site has told that its replica lacks changes, and nobody has repaired it since.</summary>
     public bool HasLapsedAt(string site) => Failed.Any(operation => operation.IsLapse && operation.StepAt(site) == SiteStep.Failed);
 

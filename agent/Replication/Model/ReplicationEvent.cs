@@ -87,6 +87,9 @@ internal sealed record BodyLost(OperationView Operation, string Reason) : Notice
 /// <summary>This site's service has refused a preferred value, such as an address, and chooses its own.</summary>
 internal sealed record PreferenceDropped(OperationView Operation) : Notice;
 
+/// <summary>A change that was in doubt has made way for a later one.</summary>
+internal sealed record OperationGivenUp(OperationView Operation) : Notice;
+
 /// <summary>Another site decides an operation in the place of a silent one.</summary>
 internal sealed record DeciderReplaced(OperationId Operation, string Silent, string Decider) : Notice;
 

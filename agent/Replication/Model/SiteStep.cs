@@ -9,7 +9,7 @@ public enum SiteStep : byte
     /// <summary>The site's service has executed it.</summary>
     Applied,
 
-    /// <summary>The site's service has refused it. The replica has diverged until the operation is resolved.</summary>
+    /// <summary>The site's service has refused it, or may have executed what was given up. It stays open until it is resolved.</summary>
     Failed,
 
     /// <summary>The site leaves it out: it was refused for all, the site has no replica, or a person has said so.</summary>

@@ -61,7 +61,7 @@ internal sealed class NeedArrivals
     }
 
     private bool IsRefusedHere(OperationView operation) =>
-        operation is { Kind: OperationKind.Create or OperationKind.Update, IsLapse: false, IsRepair: false }
+        operation is { Kind: OperationKind.Create or OperationKind.Update, IsLapse: false, IsRepair: false, IsGivenUp: false }
         && operation.StepAt(_context.Site) == SiteStep.Failed && operation.ResultAt(_context.Site)?.Status is 400 or 403 or 404 or 422;
 
     private async Task<WorkResult> LookAsync((GroupId Group, OperationId Operation) item)

@@ -140,6 +140,7 @@ internal sealed class KnownReplicants(
             // A site that was away while the replicant moved on can verify its replica only as a member of the new group.
             if (site == context.Site && index.Unverified.Find(record.Key) is { } own && (own.HasLapsed || backlog.HasLeft)) return "behind";
             if (backlog.HasLapsedAt(site)) return "behind";
+            if (backlog.IsUnverifiedAt(site) && record.LocalIds.ContainsKey(site)) return "unverified";
             if (backlog.HasFailedAt(site) && record.LocalIds.ContainsKey(site)) return "failed";
             return record.LocalIds.ContainsKey(site) || backlog.IsAwaitedAt(site) ? "applied" : "missing";
         }

@@ -59,7 +59,7 @@ internal sealed class FailedReplicaRetrier
     }
 
     private bool IsRetriable(OperationView operation) =>
-        operation.IsDiverged && operation.Sites.Any(site => IsRetriableAt(operation, site));
+        operation is { IsDiverged: true, IsGivenUp: false } && operation.Sites.Any(site => IsRetriableAt(operation, site));
 
     // A name that is in use stays in use, unless its holder is terminating. An action, such as a restart, is not expected to come late.
     private bool IsRetriableAt(OperationView operation, string site) => operation.StepAt(site) == SiteStep.Failed && operation.Kind switch

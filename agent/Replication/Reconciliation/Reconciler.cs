@@ -127,7 +127,10 @@ internal sealed class Reconciler
         if (!plan.Overwritten.IsEmpty && _index.Notes.Of(known).Has(NoteMarks.OtherForm))
             return ReplicationProblems.NotAdopted(
                 $"{known.Key} cannot be repaired: {ReplicationProblems.OtherForm}. Write the resource again with a client");
-        return request.Trigger != RepairTrigger.RepairCommand && _index.Notes.WhyWrong(known, _site) is { } wrong
+        var wrong = request.Group.BacklogOf(known.Key).IsUnverifiedAt(_site)
+            ? $"the replica of {known.Key} at {_site} may have a change that was given up"
+            : _index.Notes.WhyWrong(known, _site);
+        return request.Trigger != RepairTrigger.RepairCommand && wrong is not null
             ? ReplicationProblems.NotAdopted($"{wrong}, so it is not copied: run {known.Key.Advice("repair", "--site", _site)} first", 409)
             : null;
     }
@@ -157,6 +160,13 @@ internal sealed class Reconciler
         }
 
         await SupersededFailures.SkipAsync(group, failed, [.. current.Where(plan.UpToDate.Contains)], cancellation);
+
+        // A person has said that this site's replica is right, with whatever was given up, and all others have it now.
+        if (facts.Request.Trigger == RepairTrigger.RepairCommand && group.RemainingSites.All(current.Union(plan.CopyTo).Contains))
+        {
+            await SupersededFailures.SkipAsync(group, failed.RemoveAll(static one => !one.IsGivenUp), [_site], cancellation);
+        }
+
         return result;
     }
 }

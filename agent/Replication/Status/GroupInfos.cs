@@ -31,6 +31,7 @@ internal static class GroupInfos
             PendingOperations = member.Pending.Count,
             FailedOperations = member.Failed.Count,
             InDoubtOperations = member.InDoubt.Count,
+            GivenUpOperations = member.GivenUp.Count,
             OldestSeconds = member.Pending.AgeSeconds(now),
             LagEntries = member.LagEntries,
         }),

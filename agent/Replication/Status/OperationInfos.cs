@@ -70,7 +70,7 @@ internal static class OperationInfos
 
     private static StepInfo StepOf(OperationView operation, string site, string? whyWaiting)
     {
-        var step = OperationView.NameOf(operation.StepAt(site));
+        var step = operation.NameAt(site);
         return operation.ResultAt(site) is { } result
             ? new() { Step = step, Status = result.Status, Answer = Omitted.IfEmpty(result.Excerpt) }
             : new() { Step = step, Waits = Omitted.IfEmpty(whyWaiting ?? AwaitedRunsOf(operation, site)) };
@@ -98,6 +98,7 @@ internal static class OperationInfos
         Decision.Accepted => "accepted",
         Decision.Refused => "refused",
         Decision.NotExecuted => "notExecuted",
+        Decision.GivenUp => "givenUp",
         _ => "moved",
     };
 }

@@ -80,6 +80,7 @@ internal static class ReplicantInfos
             PendingOperations = replica.PendingOperations,
             FailedOperations = replica.FailedOperations,
             InDoubtOperations = replica.InDoubtOperations,
+            GivenUpOperations = replica.GivenUpOperations,
             State = WordFor(replica.State),
             Removed = replica.IsRemoved,
             NotAllowed = Omitted.IfEmpty(replica.NotAllowed),

@@ -60,7 +60,8 @@ internal sealed class ReplicationStatus(
         var finding = seemsIntact && last is { IsWrong: true } ? last : null;
         return new ReplicaView(member, record.LocalIds.GetValueOrDefault(member), pending, finding?.State ?? state, finding)
         {
-            FailedOperations = backlog?.Failed.Count(operation => operation.StepAt(member) == SiteStep.Failed) ?? 0,
+            FailedOperations = backlog?.Failed.Count(one => !one.IsGivenUp && one.StepAt(member) == SiteStep.Failed) ?? 0,
+            GivenUpOperations = backlog?.Failed.Count(operation => operation.IsUnverifiedAt(member)) ?? 0,
             InDoubtOperations = backlog?.Queue.Count(operation => operation.StepAt(member) == SiteStep.InDoubt) ?? 0,
             IsRemoved = member != site && group?.RemainingSites.Contains(member) == false,
             OwnFields = index.Differences.NamesAt(record, member),

@@ -23,6 +23,9 @@ internal sealed record ReplicaView(string Site, string? LocalId, int PendingOper
     /// <summary>The number of pending operations that are in doubt at the site.</summary>
     public int InDoubtOperations { get; init; }
 
+    /// <summary>The changes that were given up, and that the replica may have.</summary>
+    public int GivenUpOperations { get; init; }
+
     /// <summary>Whether it is another site's, and that site was removed from the group.</summary>
     public bool IsRemoved { get; init; }
 

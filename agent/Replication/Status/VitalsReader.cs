@@ -129,6 +129,7 @@ internal sealed class VitalsReader(
         var tally = step switch
         {
             SiteStep.Pending or SiteStep.Replaced => MemberOf(members, site).Pending,
+            SiteStep.Failed when operation.IsGivenUp => MemberOf(members, site).GivenUp,
             SiteStep.Failed => MemberOf(members, site).Failed,
             SiteStep.InDoubt => MemberOf(members, site).InDoubt,
             _ => null,

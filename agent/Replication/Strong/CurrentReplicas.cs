@@ -1,11 +1,9 @@
 using System.Collections.Immutable;
-using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -74,11 +72,6 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
     public ReplicantRecord? Find(in PlannedRequest request) => index.Find(request.Service, request.Exchange.ResourcePath)?.Record
         ?? index.FindMissingHere(request.Service, request.Exchange.ResourcePath);
 
-    /// <summary>Puts meta-ids into the path of a request that goes to another site, where this site's ids mean other resources.</summary>
-    public void PrepareForOthers(in PlannedRequest request)
-    {
-        var exchange = request.Exchange;
-        var path = translation.Translate(Encoding.ASCII.GetString(exchange.Path), request.Profile, request.Service, Direction.ToMeta);
-        exchange.ReplacePath(Encoding.ASCII.GetBytes(path), exchange.AsksForJson);
-    }
+    /// <inheritdoc cref="ForwardedPaths.PrepareForOthers"/>
+    public void PrepareForOthers(in PlannedRequest request) => translation.PrepareForOthers(request);
 }

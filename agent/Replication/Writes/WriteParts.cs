@@ -1,4 +1,5 @@
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution.Senders;
@@ -29,6 +30,8 @@ internal sealed record WriteParts
     public required GroupRegistry Groups { get; init; }
 
     public required ResourceIndex Index { get; init; }
+
+    public required IdTranslation Ids { get; init; }
 
     public required LocalInstance Instance { get; init; }
 

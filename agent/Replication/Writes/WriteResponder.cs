@@ -114,7 +114,7 @@ internal sealed class WriteResponder(
 
     // Services check rights before conflicts and content. One that fails with a 500 may have made a part of the change.
     private static bool IsAdmitted(OperationView operation) =>
-        !operation.IsRefused || !operation.IsFinished || operation.Steps.Contains(SiteStep.Applied)
+        !operation.IsRefused || !operation.IsFinished || operation.IsGivenUp || operation.Steps.Contains(SiteStep.Applied)
         || operation.ResultAt(operation.Decider)?.Status is 500
         || (operation.Decision == Decision.Refused && operation.ResultAt(operation.Decider)?.Status is 409 or 412 or 422);
 
@@ -198,7 +198,8 @@ internal sealed class WriteResponder(
         var because = result is { Excerpt.Length: > 0 } ? $": {Excerpts.Quoted(result)}" : "";
         return operation.Decision switch
         {
-            null => ReplicationProblems.Undecided(id, $"the change may have been executed at {operation.Decider}{because}", 502),
+            null or Decision.GivenUp =>
+                ReplicationProblems.Undecided(id, $"the change may have been executed at {operation.Decider}{because}", 502),
             _ when isNowhere && operation.LacksOriginsReport => ReplicationProblems.RefusedWithoutOrigin(id, operation.Origin),
             Decision.NotExecuted when isNowhere && result is { Status: 403 } => CallProblems.NotAllowed(result.Excerpt),
             Decision.NotExecuted when isNowhere => ReplicationProblems.NotExecuted(id, result ?? new ServiceResult(0, "", "")),

@@ -41,7 +41,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public ContainerRouting ContainerRouting => new(Context);
 
-    public BlockedSiteRouting BlockedSiteRouting => new(Context, Groups, Index);
+    public BlockedSiteRouting BlockedSiteRouting => new(Context, Groups, Index, Instance.Limiters, parts.Ids);
 
     public MissingReplicaRouting MissingReplicaRouting => new(Context, Index, Instance.Operations, parts.Credentials, Own);
 

@@ -93,7 +93,11 @@ public sealed partial class ReplicationJudge
                 yield return $"{tells} is left out at {site}, whose service has carried it out";
         }
 
+        foreach (var site in done.Where(site => decision == "givenUp" && !WasSuspected(told, site)))
+            yield return $"{tells} is given up, and the service of {site} has carried it out without a word";
+
         var client = truth.History.ToldOf(operation);
+        if (decision == "givenUp" && client != Told.Nothing) yield return $"{tells} is given up, and its client was sure of it";
         if ((isRefused && client == Told.Accepted) || (decision == "accepted" && client == Told.Refused))
             yield return $"{tells} is {decision}, and its client was told that it is {(isRefused ? "accepted" : "refused")}";
 
@@ -112,13 +116,18 @@ public sealed partial class ReplicationJudge
         operation.GetProperty("sites").GetProperty(site).TryGetProperty("answer", out var answer)
             && answer.GetString()!.StartsWith("the operation may have been executed, but", StringComparison.Ordinal);
 
+    // A step keeps the site's report when its replica is verified.
+    private static bool WasSuspected(JsonElement operation, string site) => operation.GetProperty("sites").GetProperty(site) is var step
+        && (TextOf(step, "step") != "skipped" || step.TryGetProperty("answer", out _)
+            || (step.TryGetProperty("status", out var status) && status.GetInt32() != 0));
+
     private bool IsExcused(string operation, bool mayBeDone) => Allowances.Excuse(Allowance.SkippedMayBeDone, operation, mayBeDone);
 
     private static IEnumerable<string> JudgeItself(string tells, JsonElement told)
     {
         var (decision, steps) = (TextOf(told, "decision"), StepsOf(told).ToArray());
         var (isFinished, hasDiverged) =
-            (decision != "none" && !steps.Any(one => IsWaiting(one.Step)), steps.Any(one => one.Step == "failed"));
+            (decision != "none" && !steps.Any(one => IsWaiting(one.Step)), steps.Any(one => one.Step is "failed" or "unverified"));
         if (told.GetProperty("finished").GetBoolean() != isFinished)
             yield return $"{tells} is {(isFinished ? "not finished" : "finished")} ({decision}; "
                 + $"{string.Join("; ", steps.Select(one => $"{one.Site}={one.Step}"))})";

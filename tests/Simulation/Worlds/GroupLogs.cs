@@ -38,6 +38,9 @@ internal sealed class GroupLogs
     public IEnumerable<MoveOver> Moves =>
         _over.Select(one => one.Move with { Number = _numbers.GetValueOrDefault(one.Id) }).OrderBy(move => move.Number);
 
+    /// <summary>The operations that were given up, each with the sites that the log has called unverified.</summary>
+    public Dictionary<string, HashSet<string>> GivenUp { get; } = new(StringComparer.Ordinal);
+
     /// <summary>The sites of each group that has accepted an operation.</summary>
     public IReadOnlyList<ImmutableArray<string>> AcceptedBy(string operation) =>
         _accepted.TryGetValue(operation, out var groups) ? groups : [];
@@ -64,6 +67,12 @@ internal sealed class GroupLogs
             state.Apply(index, entry, effects);
             foreach (var decided in effects.OfType<Decided>().Where(one => one.Operation.Decision == Decision.Accepted))
                 Note(names, decided.Operation.Id, log.Sites);
+            foreach (var given in effects.OfType<StepChanged>().Select(one => one.Operation.View).Where(one => one.IsGivenUp))
+            {
+                if (!names.TryGetValue(given.Id, out var known)) continue;
+                GivenUp.TryAdd(known, []);
+                GivenUp[known].UnionWith(given.Sites.Where(given.IsUnverifiedAt));
+            }
         }
     }
 

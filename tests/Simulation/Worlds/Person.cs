@@ -39,6 +39,7 @@ internal static class Person
                     else if (state.Key.Service == Tallies.Service) await ResolveTallyAsync(world, site, state);
                     else if (state.Key.Service == Pantries.Service) await ResolveJarAsync(world, site, state);
                     else if (state.Key.Service == Vaults.Service) await ResolveSafeAsync(world, site, state.View, retried);
+                    else if (state.View.IsUnverifiedAt(site.Name)) await TakeBackAsync(world, site, runner, state);
                     else if (state.StepAt(site.Name) == SiteStep.InDoubt) await ResolveAsync(world, site, runner, state);
                 }
 
@@ -106,6 +107,14 @@ internal static class Person
 
     private static async Task ResolveAsync(World world, Farms farms, Site site, GroupRunner runner, OperationState state)
     {
+        if (state.View.IsUnverifiedAt(site.Name))
+        {
+            var repair = $"/_cheops/v1/replicants/{Uri.EscapeDataString(state.Key.DisplayPath())}/mend";
+            var query = ImmutableDictionary<string, string>.Empty.Add("site", site.Name);
+            var answer = await site.AskApiAsync(new ApiRequest(HttpMethod.Post, repair, query, MayChange: true));
+            world.Tell(site.Name, null, $"a person repairs the unverified replica of {state.Key.MetaId}: {answer?.Status}");
+        }
+
         if (state.StepAt(site.Name) != SiteStep.InDoubt) return;
         if (await site.Begin(_ => runner.Payloads.TryReadAsync(state).AsTask()) is not { } request) return;
         var name = GroupLogs.NameOf(request) ?? "";
@@ -138,6 +147,16 @@ internal static class Person
         if (done && operation.Method is "POST" or "PATCH") site.Service.Undo(name);
         await RetryAsync(
             world, site, state, $"{name} in doubt ({(done ? "it was carried out, and is taken back" : "it was not carried out")})");
+    }
+
+    // Later operations have followed it, and stay.
+    private static async Task TakeBackAsync(World world, Site site, GroupRunner runner, OperationState state)
+    {
+        if (runner.Read(now => now.QueueOf(state.Key).Count > 0)) return;
+        var name = world.OperationNamed($"{state.Id}");
+        if (world.History.Applied.FirstOrDefault(one => one.Site == site.Name && one.Operation == name) is { } executed)
+            site.Service.TakeBack(executed.Replicant, executed.Operation);
+        await ResolveAsync(world, site, state, "skip", $"{name} given up");
     }
 
     private static Task RetryAsync(World world, Site site, OperationState state, string what) =>

@@ -35,6 +35,16 @@ internal static class Rest
         var standing = world.Scenario.HasChanges ? new Standing(world, sites) : null;
         standing?.Settle();
         standing?.Judge();
+
+        // What was given up is owed to no site, and may have run only where the log has said so.
+        foreach (var (name, unverified) in new GroupLogs(world.Groups.Logs).GivenUp)
+        {
+            if (world.History.SitesOf(name) is null) continue;
+            if (world.History.ToldOf(name) != Told.Nothing)
+                world.Violate("told the truth", $"{name} was given up, and its client was sure");
+            world.History.OnCounted(name, [], unverified.Union(world.Places.Lost));
+        }
+
         foreach (var thing in world.History.Asked.Select(asked => asked.Replicant).Distinct())
         {
             var asked = world.History.Asked.First(asked => asked.Replicant == thing).Sites;

@@ -100,6 +100,26 @@ internal sealed class RestService(World world, string site, int number)
         world.History.OnUndone(site, operation);
     }
 
+    /// <summary>A person takes a change out of a thing, and leaves the later ones.</summary>
+    public void TakeBack(string key, string operation)
+    {
+        // A change that has replaced the value has left the earlier ones only in the history.
+        var others = world.History.Applied.Where(one => one.Site == site && one.Replicant == key && one.Operation != operation).ToList();
+        var sound = world.Scenario.Sites.Where(other => !world.History.HasApplied(other, operation))
+            .SelectMany(other => world.SiteNamed(other).Service.Of(key)).Select(one => one.Thing)
+            .FirstOrDefault(thing => others.Count > 0 && thing.Value.Split('+')[^1] == others[^1].Operation);
+        foreach (var all in _things.Values)
+        {
+            foreach (var (id, thing) in all.Where(one => one.Value.Key == key).ToArray())
+            {
+                var left = thing.Value.Split('+')[0] == operation && sound is not null
+                    ? sound.Value
+                    : string.Join('+', thing.Value.Split('+').Where(one => one != operation));
+                all[id] = thing with { Value = left, File = thing.File?.Operation == operation ? null : thing.File };
+            }
+        }
+    }
+
     /// <summary>A person takes back what may have been made as a copy of another site's replica.</summary>
     public void UndoCopy(string key)
     {

@@ -250,10 +250,10 @@ public sealed class ArchitectureTests
         ["Profiles/ResourceReader", "Translation/Changes/Preconditions"],
         CallersOf(getter).Where(caller => caller != "Profiles/ResourceProfile"));
 
-    // What one layer tells the next travels in the DecodedOperation. These two remember what has outlived a request.
+    // What one layer tells the next travels in the DecodedOperation. These remember what has outlived a request.
     [Fact]
-    public void Only_the_journal_and_abandoned_requests_are_kept_by_an_operations_id_on_the_way_to_a_service() => Assert.Equal(
-        ["Journal.cs", "RequestsInFlight.cs"],
+    public void Only_the_journal_and_failed_requests_are_kept_by_an_operations_id_on_the_way_to_a_service() => Assert.Equal(
+        ["FailureStreak.cs", "Journal.cs", "RequestsInFlight.cs"],
         from file in Files
         where Array.Exists(["Instance", "Execution", "Writes"], folder => IsIn(file.Folder, $"Replication/{folder}"))
         where Matches(file.Text, @"(Dictionary|Map|Set)<OperationId\b").Any()

@@ -354,6 +354,10 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public SitePolicy Policy { get; set; } = SitePolicy.Open;
 
+        public string Failing { get; private set; } = "";
+
+        public void AnnounceFailing(string services) => Failing = services;
+
         public Grant GrantTo(string site) => site == Name ? Grant.All : Policy.GrantTo(site, isProven: true);
 
         /// <summary>What each service answers; null breaks the connection off.</summary>
@@ -472,6 +476,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
                 Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
                 Troubles = _all._sites[site].Troubles,
+                Failing = _all._sites[site].Failing,
             }),
         ];
 

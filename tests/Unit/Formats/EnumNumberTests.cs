@@ -23,10 +23,13 @@ public sealed class EnumNumberTests
             ((byte)OperationKind.Move, 4));
         Pin<RetrySafety>(((byte)RetrySafety.Idempotent, 1), ((byte)RetrySafety.VerifyByLookup, 2), ((byte)RetrySafety.JournalFirst, 3));
         Pin<Decision>(
-            ((byte)Decision.Accepted, 1), ((byte)Decision.Refused, 2), ((byte)Decision.NotExecuted, 3), ((byte)Decision.Moved, 4));
+            ((byte)Decision.Accepted, 1), ((byte)Decision.Refused, 2), ((byte)Decision.NotExecuted, 3), ((byte)Decision.Moved, 4),
+            ((byte)Decision.GivenUp, 5));
         Pin<SiteResult>(
             ((byte)SiteResult.Applied, 1), ((byte)SiteResult.Failed, 2), ((byte)SiteResult.Skipped, 3), ((byte)SiteResult.InDoubt, 4));
-        Pin<Resolve>(((byte)Resolve.Retry, 1), ((byte)Resolve.Skip, 2), ((byte)Resolve.Done, 3), ((byte)Resolve.Permit, 4));
+        Pin<Resolve>(
+            ((byte)Resolve.Retry, 1), ((byte)Resolve.Skip, 2), ((byte)Resolve.Done, 3), ((byte)Resolve.Permit, 4),
+            ((byte)Resolve.GiveUp, 5));
         Pin<MoveMarkKind>(
             ((byte)MoveMarkKind.Closed, 1), ((byte)MoveMarkKind.Opened, 2), ((byte)MoveMarkKind.CalledOff, 3),
             ((byte)MoveMarkKind.Returned, 4));

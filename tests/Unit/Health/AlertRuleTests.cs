@@ -53,6 +53,11 @@ public sealed class AlertRuleTests
             "the service shop does not respond at Site2 (refused)"),
         ["CheopsServiceFailing"] = (
             Well with { Services = [new("shop", 3)] }, "the service shop at Site1 has failed its last 3 requests"),
+        ["CheopsWritesFailing"] = (
+            With(Up("Site2") with { Failing = "shop" }),
+            "the service shop at Site2 keeps failing changes, so other sites execute them first"),
+        ["CheopsReplicaUnverified"] = (
+            With(Member(one => one.GivenUp.Add(new(7), Ago(1)))), "Site2 may have executed 1 change that was given up"),
         ["CheopsNotReady"] = (Well with { Readiness = new(true, ["shop"], true) }, "the agent accepts no requests (the agent is draining)"),
         ["CheopsIncident"] = (
             Well with { Incidents = [new("a1", Now, "a log is damaged")] }, "1 incident may have lost changes (a log is damaged)"),

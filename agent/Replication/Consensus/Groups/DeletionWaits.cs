@@ -18,6 +18,11 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// </remarks>
 internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
 {
+    private readonly List<OperationId> _awaited = [];
+
+    /// <summary>The earlier operations that are waited for now. The caller holds the group's lock.</summary>
+    public IEnumerable<OperationId> Awaited => _awaited;
+
     /// <param name="state">The operation.</param>
     /// <param name="run">Its execution.</param>
     /// <param name="passGate">Passes <see cref="RunGate"/> again, after an earlier change has failed during the wait.</param>
@@ -41,7 +46,9 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
 
             // The usual wait is a round trip, and no trouble: reads and other clients are not to be turned away for it.
             using var pause = context.GroupDeadlineIn(isLate ? Bounds.FollowPauseMaxMs : Bounds.RunPauseMaxMs, parts.Closing);
+            lock (group.Gate) _awaited.Add(earlier.Id);
             await group.WaitAsync(earlier.Id, now => !now.IsOpenAt(parts.Site), pause.Token).IgnoringErrors();
+            lock (group.Gate) _awaited.Remove(earlier.Id);
             parts.Closing.ThrowIfCancellationRequested();
             if (!run.IsDue) throw new OperationCanceledException();
             if (pause.Token.IsCancellationRequested) run.ReportWaiting(DeletionOrder.Describe(earlier));

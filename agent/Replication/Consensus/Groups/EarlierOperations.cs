@@ -16,8 +16,9 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// client waits, and nobody knows when such a service is back. The group's lock guards this class too.
 /// </remarks>
 internal sealed class EarlierOperations(
-    GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads, Predicate<OperationId> isRetried)
+    GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads, GroupReplicas replicas, Predicate<OperationId> isRetried)
 {
+    private readonly HashSet<OperationId> _overtaken = [];
     private readonly Dictionary<Wait, List<TaskCompletionSource>> _waiters = [];
 
     /// <summary>What a later operation waits for.</summary>
@@ -25,6 +26,9 @@ internal sealed class EarlierOperations(
     /// <param name="Decides">Whether this site decides the later one.</param>
     /// <param name="IsForOrder">Whether it waits while the earlier one is in doubt too, as it would in one replicant's queue.</param>
     public readonly record struct Wait(OperationId Id, bool Decides, bool IsForOrder = false);
+
+    /// <summary>The operations that later ones wait for to keep their order. The caller holds the group's lock.</summary>
+    public IEnumerable<OperationId> Awaited => _waiters.Keys.Where(static wait => wait.IsForOrder).Select(static wait => wait.Id);
 
     /// <summary>Whether this site is done with the accepted operations that precede an index.</summary>
     public bool AreDone(long index, bool decides) => group.Read(state => state.IsCaughtUp(index, ServiceFilter(decides)));
@@ -56,8 +60,8 @@ internal sealed class EarlierOperations(
         if (!ServiceFilter(decides)(key.Service) || !group.Read(now => OpenBefore(now).Any())) return null;
 
         var above = operation.Method == "POST" ? parts.Index.FindAbove(key.Service, Encoding.UTF8.GetBytes(key.Collection)) : null;
-        var earlier = group.Read(now =>
-            OpenBefore(now).FirstOrDefault(open => NestedPaths.MayOverlap(operation, open.View, above?.Record?.Key) && IsInOrder(open)));
+        var earlier = group.Read(now => OpenBefore(now).FirstOrDefault(open =>
+            NestedPaths.MayOverlap(operation, open.View, above?.Record?.Key) && IsInOrder(open) && !TryOvertake(open)));
         return earlier is null ? null : new(earlier.Id, decides, IsForOrder: true);
 
         // One that is undecided or in doubt counts, since the other sites execute it first if it is accepted.
@@ -77,6 +81,21 @@ internal sealed class EarlierOperations(
             waiters.Add(waiter);
             return waiter.Task.OrCancelled(parts.Closing);
         }
+    }
+
+    /// <summary>Forgets a finished operation. The caller holds the group's lock.</summary>
+    /// <remarks>If a later change has overtaken it here, the replica above it may differ from one that had both in order.</remarks>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public void Forget(OperationView finished)
+    {
+        if (!_overtaken.Contains(finished.Id)) return;
+        if (finished.Decision == Decision.Accepted
+            && parts.Index.FindAbove(finished.Key.Service, Encoding.UTF8.GetBytes(finished.Key.Collection))?.Record is { } above)
+        {
+            parts.Index.Unverified.Add(new(above.Key, above.Group, above.Resource, "", Suspicion.None));
+        }
+
+        _overtaken.Remove(finished.Id);
     }
 
     /// <summary>Wakes the waiters whose wait is over. The caller holds the group's lock.</summary>
@@ -110,7 +129,16 @@ internal sealed class EarlierOperations(
         .Any(ahead => ahead.Index > earlier.Index && ahead.IsOpenAt(parts.Site));
 
     private bool IsOver(Wait wait) => !group.Now.TryFind(wait.Id, out var state) || !ServiceFilter(wait.Decides)(state.Key.Service)
-        || (wait.IsForOrder ? !state.IsOpenAt(parts.Site) : state.StepAt(parts.Site) != SiteStep.Pending);
+        || (wait.IsForOrder ? !state.IsOpenAt(parts.Site) || TryOvertake(state) : state.StepAt(parts.Site) != SiteStep.Pending);
+
+    // A POST without an id may be an action. It stays in doubt like any create, and holds up only the site where it may have run.
+    private bool TryOvertake(OperationState earlier)
+    {
+        if (earlier.View is not { MayBeAction: true, IsUndecidable: true } || earlier.Decider == parts.Site || !replicas.MayGiveUp)
+            return false;
+        _overtaken.Add(earlier.Id);
+        return true;
+    }
 
     private Func<string, bool> ServiceFilter(bool decides) =>
         decides ? service => parts.Limiters.Of(service).WhyUnreachable is null : static _ => true;

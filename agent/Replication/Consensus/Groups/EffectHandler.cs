@@ -43,6 +43,8 @@ internal sealed class EffectHandler(
 
                 if (_hasReplicas && decided.View is { Decision: Decision.Accepted, Operator: Operation.Strong })
                     parts.Index.NoteVersion(founding.Id, decided.Key, decided.Index);
+                if (_hasReplicas && decided.View.IsGivenUp && dispatcher.IsNew(index))
+                    parts.Events.Publish(new OperationGivenUp(decided.View));
                 parts.Events.Publish(new OperationDecided(decided.View, payloads.Find(decided.Id)));
                 Wake(decided);
                 break;
@@ -53,7 +55,7 @@ internal sealed class EffectHandler(
                 if (_hasReplicas) parts.Index.Store.Flush(founding.Id, finished.Key);
                 if (_hasReplicas && !dispatcher.IsNew(finished.Index)) DoubtBaseline(finished.View);
                 payloads.Release(finished, dispatcher.IsAwaited(finished.Id));
-                dispatcher.Forget(finished.Id);
+                dispatcher.Forget(finished.View);
                 if (_hasReplicas) replicas.DropIfLost(finished);
                 Wake(finished);
                 break;

@@ -2,6 +2,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
@@ -38,7 +39,7 @@ internal sealed class GroupProposer(
         {
             await ProposeOnceAsync(operation, cancellation);
             var state = await group.WaitAsync(
-                operation.Id, static state => state.Decision is not null || state.Steps.Contains(SiteStep.InDoubt), cancellation);
+                operation.Id, now => now.Decision is not null || now.Steps.Contains(SiteStep.InDoubt) || client.IsReleased, cancellation);
             if (!await IsResponseValidAsync(state, cancellation)) return (state, null);
 
             // While the table lacks a new replica, the response would have this site's own id.
@@ -169,8 +170,16 @@ internal sealed class GroupProposer(
         if (state.Decision != Decision.Accepted || state.Decider == site || !founding.Sites.Contains(site)) return state.Decider == site;
         try
         {
-            var followed = await group.WaitAsync(state.Id, now => now.StepAt(site) != SiteStep.Pending, cancellation);
-            return followed.StepAt(site) == SiteStep.Applied
+            var followed = group.WaitAsync(state.Id, now => now.StepAt(site) != SiteStep.Pending, cancellation);
+            while (!followed.IsCompleted)
+            {
+                await followed.OrCancelled(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), parts.Time, cancellation).IgnoringErrors();
+                cancellation.ThrowIfCancellationRequested();
+                if (replicas.MayGiveUp && group.Read(now => now.QueueOf(state.Key).Any(one => one.Index <= state.Index && IsStuck(one))))
+                    return false;
+            }
+
+            return (await followed).StepAt(site) == SiteStep.Applied
                 && (state.View.Operator != Operation.Strong || replicas.WhyUnfit(state.Key, site) is null);
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
@@ -178,6 +187,9 @@ internal sealed class GroupProposer(
             return false;
         }
     }
+
+    private bool IsStuck(OperationState operation) => operation.StepAt(parts.Site) == SiteStep.InDoubt
+        || (operation.StepAt(parts.Site) == SiteStep.Pending && dispatcher.WhyWaiting(operation.Id) is not null);
 
     // A waiting operation is ended by the entry that the site itself would propose, so that agents of every version understand it.
     private static GroupEntry? EntryFor(OperationState operation, OperationResolution resolution)

@@ -38,6 +38,9 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
             && !IsRemoved(founding, parts, member)),
     ];
 
+    /// <summary>Whether all members let a later change go on when a site is in doubt or stuck.</summary>
+    public bool MayGiveUp => EntryVersionOf(founding, parts) >= GroupEntry.Doubts;
+
     /// <summary>The sites that are in Raft's roster: they get the log, and any of them may lead.</summary>
     public ImmutableArray<string> Members => MembersOf(founding, parts);
 
@@ -99,17 +102,17 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
         string? Find(GroupState state) =>
             (Array.Find(state.FailedOf(key), operation => operation.StepAt(site) == SiteStep.Failed)
                 ?? state.QueueOf(key).FirstOrDefault(operation => operation.StepAt(site) == SiteStep.InDoubt)) is { } found
-                ? $"operation {found.Id} is {OperationView.NameOf(found.StepAt(site))} at {site}"
+                ? $"operation {found.Id} is {found.View.NameAt(site)} at {site}"
                 : null;
     }
 
-    /// <summary>Another site with a sound replica that can decide an operation, one that is up if possible; null for none.</summary>
+    /// <summary>Another site with a sound replica that can decide an operation, a healthy one if possible; null for none.</summary>
     public string? FitDeciderOf(OperationState operation, out bool isUp)
     {
         var fit = founding.Sites.RemoveAll(site => site == parts.Site || WhyUnfit(operation.Key, site) is not null);
         var up = fit.RemoveAll(site => !Mesh.Sites.Any(known => known.Name == site && known.State == SiteState.Up));
         isUp = !up.IsEmpty;
-        return (isUp ? up : fit).FirstOrDefault();
+        return up.FirstOrDefault(site => Mesh.Sites.Named(site)!.IsHealthyFor(operation.Key.Service)) ?? (isUp ? up : fit).FirstOrDefault();
     }
 
     /// <summary>Takes a replicant that has moved to other sites out of the index.</summary>

@@ -113,6 +113,9 @@ internal sealed class GroupRunner : IGroupMachine
         ?? WhyHeld(Read(state => state.WaitsFor(operation)))
         ?? _parts.Limiters.Of(operation.Key.Service).WhyUnreachable;
 
+    /// <summary>The operations of other replicants that this site's operations wait for. The caller holds the group's lock.</summary>
+    public IEnumerable<OperationId> Awaited => _dispatcher.Awaited;
+
     /// <summary>Whether this site's service has executed an operation, although the log may lack the report.</summary>
     public bool HasExecuted(OperationId id) => _dispatcher.OutcomeOf(id) is { Kind: OutcomeKind.Done };
 

@@ -180,8 +180,7 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
     {
         OperationKind.Create => Suspicion.Created,
         OperationKind.Delete => Suspicion.Deleted,
-        _ when operation.Target.Split('?')[0].TrimEnd('/').EndsWith($"/{operation.Key.MetaId}", StringComparison.Ordinal) =>
-            Suspicion.Changed,
+        _ when operation.IsOfItem => Suspicion.Changed,
         _ => Suspicion.Changed | Suspicion.Unseen,
     };
 }

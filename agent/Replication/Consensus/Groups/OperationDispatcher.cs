@@ -55,7 +55,7 @@ internal sealed class OperationDispatcher
     {
         (_groupId, _parts, _group, _member, _payloads, _replicas) = (founding.Id, parts, group, member, payloads, replicas);
         Reads = new ReadHolds(founding.Id, parts, group, replicas, WhyWaiting);
-        _earlier = new EarlierOperations(parts, group, payloads, IsRetried);
+        _earlier = new EarlierOperations(parts, group, payloads, replicas, IsRetried);
         _deletions = new DeletionWaits(parts, group, payloads);
         Objections = new Objections(parts);
         Reporter = new OutcomeReporter(founding, parts, group, member);
@@ -144,8 +144,11 @@ internal sealed class OperationDispatcher
     }
 
     /// <summary>An operation is finished at all sites.</summary>
-    public void Forget(OperationId id)
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public void Forget(OperationView finished)
     {
+        var id = finished.Id;
+        _earlier.Forget(finished);
         _problems.TryRemove(id, out _);
         _outcomes.TryRemove(id, out _);
         Reporter.Forget(id);
@@ -153,6 +156,9 @@ internal sealed class OperationDispatcher
         _retried.Remove(id);
         _withSiteCredential.Remove(id);
     }
+
+    /// <summary>The operations of other replicants that those which run here wait for.</summary>
+    public IEnumerable<OperationId> Awaited => _earlier.Awaited.Concat(_deletions.Awaited);
 
     /// <summary>Wakes the operations whose predecessors are done now.</summary>
     public void WakeBlocked() => _earlier.WakeWaiters();
@@ -434,6 +440,8 @@ internal sealed class OperationDispatcher
 
         public bool IsDeletionQueued => Group.Read(now => AcceptedSuccessors(now).Any(later => later.Kind == OperationKind.Delete));
 
+        public bool HoldsUpLater => Group.Read(now => now.QueueOf(state.Key) is [.., var last] && last.Index > state.Index);
+
         public bool IsSupersededByDeletion => Group.Read(now => now.IsDeletedLater(state));
 
         public bool IsDeletedUnfinished => state.Kind == OperationKind.Create && dispatcher._parts.Shared.Context.IsOfRun(Operation)
@@ -454,6 +462,7 @@ internal sealed class OperationDispatcher
                 Options = dispatcher.Clients.Of(state.Id)?.Options ?? CallOptions.None,
             };
             var (parent, isParentAwaited) = state.Kind == OperationKind.Create && !decides ? LackingParentOf(operation) : default;
+            var mayGiveUp = decides && dispatcher._replicas.MayGiveUp;
             return Group.Read(now =>
             {
                 _doneBeforeAttempt = now.DoneHere;
@@ -465,6 +474,7 @@ internal sealed class OperationDispatcher
                     LackingParent = parent,
                     IsParentAwaited = isParentAwaited,
                     IsConfirmed = dispatcher._retried.ContainsKey(state.Id),
+                    MayGiveUp = mayGiveUp,
                     BodyHolders = state.Sites.RemoveAll(now.Removed.ContainsKey),
 
                     // After a person's retry the journal is complete again.
@@ -521,6 +531,15 @@ internal sealed class OperationDispatcher
         }
 
         public void ReportWaiting(string reason) => dispatcher._waits[state.Id] = reason;
+
+        public void ReleaseClient()
+        {
+            lock (Group.Gate)
+            {
+                dispatcher.Clients.Of(state.Id)?.IsReleased = true;
+                Group.Wake(state.Id);
+            }
+        }
 
         public void RememberIdentity(ReplicantRecord replicant, string identity) =>
             dispatcher._parts.Index.RememberIdentity(replicant.Group, replicant.Key, replicant.CreatedBy, identity);

@@ -64,7 +64,7 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
     {
         if (executed is null) return RecordStepAsync(state, SiteResult.Skipped, new ServiceResult(0, "", ""));
 
-        NoteDoubt(state.Id, new OperationInDoubt(state.View, Excerpts.Quoted(executed)));
+        if (!state.View.IsGivenUp) NoteDoubt(state.Id, new OperationInDoubt(state.View, Excerpts.Quoted(executed)));
         return RecordStepAsync(state, SiteResult.InDoubt, executed);
     }
 

@@ -16,6 +16,9 @@ internal sealed class WaitingClient(CallOptions options, Task<string?>? objectio
 
     /// <summary>The response of this site's service; null while there is none.</summary>
     public BufferedResponse? Response { get; set; }
+
+    /// <summary>Whether it gets its error now, while this site goes on trying.</summary>
+    public bool IsReleased { get; set; }
 }
 
 /// <summary>The clients that wait at this site.</summary>

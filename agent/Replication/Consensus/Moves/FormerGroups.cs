@@ -31,7 +31,8 @@ internal sealed class FormerGroups
     [
         .. from former in Of(present, key)
            from failed in former.Read(state => Array.ConvertAll(state.FailedOf(key), static operation => operation.View))
-           where failed.Kind == OperationKind.Update && present.Founding.Sites.Any(site => failed.StepAt(site) == SiteStep.Failed)
+           where failed is { Kind: OperationKind.Update } or { IsGivenUp: true }
+           where present.Founding.Sites.Any(site => failed.StepAt(site) == SiteStep.Failed)
            select failed,
     ];
 

@@ -4,6 +4,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
@@ -65,6 +66,11 @@ internal sealed class Mover
             throw new CommandException(
                 409, $"operation {doubtful.Id} on the replicant is in doubt. Resolve it first, with 'cheops operations retry' or 'skip'");
         }
+
+        // A new site's copy could have the change, and would pass for sound.
+        var givenUp = from.Read(state => Array.Find(state.FailedOf(key), static one => one.View.IsGivenUp)?.View);
+        if (givenUp is not null && to.Except(from.Founding.Sites).Any() && givenUp.Sites.First(givenUp.IsUnverifiedAt) is var unverified)
+            throw new CommandException(409, $"the replica at {unverified} is unverified: run {key.Advice("repair", "--site", unverified)}");
 
         if (WhyNotAllowed(from, key, to) is { } refusal) throw new GroupException(GroupError.NotAllowed, refusal);
         foreach (var added in to.Where(site => !from.Founding.Sites.Contains(site)))

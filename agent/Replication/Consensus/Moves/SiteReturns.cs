@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -84,6 +85,8 @@ internal sealed class SiteReturns
         if (!status.IsSelf && !status.Has(PeerFeature.Returns)) old = [.. old.Union([site])];
         if (old.Length > 0)
             return $"the agent of {string.Join(" and ", old)} is too old to let a site rejoin. Upgrade {string.Join(" and ", old)} first";
+        if (!status.IsSelf && !status.Has(PeerFeature.GivingUp) && runner.Read(HasGivenUp))
+            return $"the agent of {site} is too old to read the log of a group that has given up a change. Upgrade {site} first";
         var isTooOld = false;
         if (!status.IsSelf && !status.Has(PeerFeature.WideUsers))
             _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.HasWideUser));
@@ -136,4 +139,6 @@ internal sealed class SiteReturns
         _parts.Events.Publish(new SiteIsBack(runner.Founding.Sites));
         return WorkResult.Done;
     }
+
+    private static bool HasGivenUp(GroupState state) => state.Open.Concat(state.RecentlyFinished).Any(static one => one.View.IsGivenUp);
 }

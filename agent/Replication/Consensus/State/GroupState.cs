@@ -125,6 +125,9 @@ public sealed class GroupState
             case DeciderEntry decider:
                 _operations.ReplaceDecider(index, decider, effects);
                 break;
+            case ResolvedEntry { How: Resolve.GiveUp } given:
+                _operations.GiveUp(given.Id, effects);
+                break;
             case ResolvedEntry resolved:
                 _operations.ResolveStep(resolved, effects);
                 break;

@@ -136,6 +136,15 @@ public sealed class OperationState
     // A replaced deciding site may have executed the operation, so a refusal stays open until that site has reported.
     internal void SetRefused() => SetEach(static step => step == SiteStep.Replaced ? SiteStep.Pending : SiteStep.Skipped);
 
+    // A replaced deciding site reports too, so that it begins no later operation while its request is in flight.
+    internal void SetGivenUp() => SetEach(static step => step switch
+    {
+        SiteStep.InDoubt => SiteStep.Failed,
+        SiteStep.Replaced => SiteStep.Pending,
+        SiteStep.Pending => SiteStep.Skipped,
+        _ => step,
+    });
+
     internal void SetAccepted()
     {
         if (Steps.Contains(SiteStep.Replaced)) SetEach(static step => step == SiteStep.Replaced ? SiteStep.Pending : step);

@@ -161,7 +161,7 @@ internal sealed class OperationTransitions(
             SiteResult.Applied => SiteStep.Applied,
             SiteResult.Failed => SiteStep.Failed,
             SiteResult.Skipped => SiteStep.Skipped,
-            _ => SiteStep.InDoubt,
+            _ => operation.View.IsGivenUp ? SiteStep.Failed : SiteStep.InDoubt,
         };
         if (step == SiteStep.Skipped) NoteMissingReplica(operation, applied.Site, applied.Answer, effects);
 
@@ -171,10 +171,10 @@ internal sealed class OperationTransitions(
         SetStep(operation, applied.Site, step, applied.Answer, effects);
     }
 
-    // A lapse and a repair have no values of their own.
+    // A lapse and a repair have no values of their own, and no other site has those of a change that was given up.
     private static void NoteSkipped(OperationState operation, string site, bool isSuperseded, List<Effect> effects)
     {
-        if (operation.View is { Kind: OperationKind.Update, IsLapse: false, IsRepair: false })
+        if (operation.View is { Kind: OperationKind.Update, IsLapse: false, IsRepair: false, IsGivenUp: false })
             effects.Add(new ChangeSkipped(operation, site, isSuperseded));
     }
 
@@ -218,6 +218,18 @@ internal sealed class OperationTransitions(
     private static string LocalIdOf(OperationState create, ServiceResult result) =>
         result.LocalId.Length > 0 ? result.LocalId : create.Key.MetaId;
 
+    // ---- doubts ----
+
+    /// <summary>Ends an undecided change that is in doubt, so that later ones go on. A create stays: it has no record yet.</summary>
+    public void GiveUp(OperationId id, List<Effect> effects)
+    {
+        if (!queues.TryFind(id, out var operation) || !operation.View.IsUndecidable || operation.Kind == OperationKind.Create) return;
+        operation.Decision = Decision.GivenUp;
+        operation.SetGivenUp();
+        effects.Add(new Decided(operation));
+        AfterStep(operation, operation.Decider, effects);
+    }
+
     // ---- a person's decisions ----
 
     /// <summary>Retries, skips or confirms an operation at a site where it has failed or is in doubt.</summary>
@@ -225,6 +237,7 @@ internal sealed class OperationTransitions(
     {
         if (resolved.How == Resolve.Permit || !queues.TryFind(resolved.Id, out var operation)) return;
         if (operation.StepAt(resolved.Site) is not (SiteStep.Failed or SiteStep.InDoubt)) return;
+        if (operation.View.IsGivenUp && resolved.How != Resolve.Skip) return;
         if (resolved.How == Resolve.Retry)
         {
             if (!operation.View.IsLapse) Retry(operation, resolved.Site, effects);

@@ -40,6 +40,9 @@ internal sealed record ExecutionJob(
     /// <summary>Whether a person has said that the resource under the replica's name is the replica.</summary>
     public bool IsConfirmed { get; init; }
 
+    /// <summary>Whether a doubt of this deciding site holds up no later change, so that it need not keep trying to end it.</summary>
+    public bool MayGiveUp { get; init; }
+
     /// <summary>Whether a person has allowed the site's own credential, should the user's be refused.</summary>
     public bool MayUseSiteCredential { get; init; }
 

@@ -31,6 +31,9 @@ internal interface IExecutionContext
     /// <summary>Whether that deletion comes before any new create of the name, and so would undo the operation anyway.</summary>
     bool IsSupersededByDeletion { get; }
 
+    /// <summary>Whether any later operation on the replicant waits behind it.</summary>
+    bool HoldsUpLater => false;
+
     /// <summary>Whether the operation would start a run, such as a job, that its user has deleted before its end.</summary>
     bool IsDeletedUnfinished => false;
 
@@ -55,6 +58,11 @@ internal interface IExecutionContext
 
     /// <summary>Records why the operation waits, for the API.</summary>
     void ReportWaiting(string reason);
+
+    /// <summary>Gives a waiting client its error, while the attempts go on. No request is in flight.</summary>
+    void ReleaseClient()
+    {
+    }
 
     /// <summary>Records the <see cref="ResourceIdentity"/> of this site's replica, which was not known before.</summary>
     void RememberIdentity(ReplicantRecord replicant, string identity);

@@ -24,6 +24,9 @@ internal sealed class RetryState(long startedAt, bool mayBeExecuted)
     /// <summary>Whether the service may have executed the operation. The next attempt then resolves that first.</summary>
     public bool MayBeExecuted { get; set; } = mayBeExecuted;
 
+    /// <summary>Whether a deciding site has gone on after an attempt that settled nothing.</summary>
+    public bool IsSecondTry { get; set; }
+
     /// <summary>The resources that had a create's natural key before it was first sent; null when that is not known.</summary>
     public IReadOnlyCollection<string>? Namesakes { get; set; }
 

@@ -23,7 +23,8 @@ internal sealed class FailedMoves(ReplicationContext context, GroupRegistry grou
         var (key, order) = (deletion.Replicant, new DeletionOrder(deletion));
         foreach (var group in groups.All.Where(static group => group.OpenCount is > 0 and <= Bounds.NestedEarlierMax).ToList())
         {
-            var failed = group.Diverged().Where(one => one is { Kind: OperationKind.Update, IsLapse: false, IsRepair: false }
+            var failed = group.Diverged().Where(one =>
+                one is { Kind: OperationKind.Update, IsLapse: false, IsRepair: false, IsGivenUp: false }
                 && one.StepAt(context.Site) == SiteStep.Failed && isEarlier?.Invoke(group.Id, one) != false && order.Follows(one, null));
             foreach (var change in failed.Take(Bounds.EarlierReadMax))
             {

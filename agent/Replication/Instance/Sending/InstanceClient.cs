@@ -256,9 +256,20 @@ internal sealed class InstanceClient(
             var trace = Spans is null ? OperationTrace.PassedOnFrom(operation) : OperationSpans.ContextOf(operation);
             using var visit = workflows?.Enter(operation, trace?.Parent ?? default, ref request);
             var call = trace is null ? null : Trace(operation, trace, visit?.Workflow, ref request);
-            reply = receive is null
-                ? await service.SendAsync(request, cancellation)
-                : await service.ReadAsync(request, receive, cancellation);
+            var failures = operation.Method == "GET" ? null : limiters.Of(request.Service).Failures;
+            ServiceReply? ended = null;
+            failures?.NoteSent(operation.Id);
+            try
+            {
+                ended = reply = receive is null
+                    ? await service.SendAsync(request, cancellation)
+                    : await service.ReadAsync(request, receive, cancellation);
+            }
+            finally
+            {
+                failures?.NoteEnded(operation.Id, ended, isWrite: request is { Method: not ("GET" or "HEAD"), IsDryRun: false });
+            }
+
             call?.End(reply.Response?.Status ?? 0, hasReached: reply.Kind != ReplyKind.Unreachable);
             reply = visit?.See(reply) ?? reply;
             limiters.Of(request.Service).Report(reply);

@@ -38,6 +38,8 @@ internal sealed class ServiceLimiter(TimeProvider time, CancellationToken closin
         }
     }
 
+    public FailureStreak Failures { get; } = new(time);
+
     /// <summary>Whether an attempt is under way.</summary>
     public bool HasGranted
     {

@@ -17,6 +17,10 @@ internal sealed class ServiceLimiters(TimeProvider time, CancellationToken closi
     public ServiceLimiter Of(string service) =>
         _limiters.GetOrAdd(service, static (_, all) => all.NewLimiter(), this);
 
+    /// <summary>The services that keep failing changes, with commas between.</summary>
+    public string Failing => string.Join(
+        ',', _limiters.Where(static one => one.Value.Failures.IsFailing).Select(static one => one.Key).Order(StringComparer.Ordinal));
+
     /// <summary>Counts an attempt until the result is disposed of, for a protocol that records its outcome after the permit.</summary>
     public Permit KeepUntilRecorded()
     {

@@ -50,7 +50,7 @@ internal abstract record WriteOutcome
     {
         Reject rejected => rejected.Problem.Status,
         Relay relayed => relayed.Response.Status,
-        Decided { Submission.Operation: { IsRefused: true } operation } => operation.ResultAt(operation.Decider)?.Status,
+        Decided { Submission.Operation: { IsRefused: true, IsGivenUp: false } operation } => operation.ResultAt(operation.Decider)?.Status,
         _ => null,
     } is >= 400 and < 500 and not (408 or 429);
 

@@ -31,7 +31,8 @@ internal sealed record ReplicaFacts(OperationView Operation, ReplicantBacklog Ba
 /// <summary>The values of the <c>Warning</c> headers that follow from a decision. All of it is pure.</summary>
 internal static class ReplicaWarnings
 {
-    private static readonly Func<ReplicaFacts, IEnumerable<byte[]>>[] InOrder = [OfRepair, OfReplicasBehind, OfGroup, OfSites];
+    private static readonly Func<ReplicaFacts, IEnumerable<byte[]>>[] InOrder =
+        [OfRepair, OfReplicasBehind, OfUnverified, OfGroup, OfSites];
 
     /// <summary>All warnings of a decided write.</summary>
     public static IEnumerable<byte[]> Of(ReplicaFacts facts) => InOrder.SelectMany(warnings => warnings(facts));
@@ -67,6 +68,12 @@ internal static class ReplicaWarnings
         let own = found is null ? null : found with { Excerpt = Quotes.Withheld(found.Excerpt) }
         select WarningHeader.Unattributed($"{NameOf(behind.Key)} at {behind.Origin}: behind{Quote(own)}");
 
+    private static IEnumerable<byte[]> OfUnverified(ReplicaFacts facts) =>
+        from site in facts.Operation.Sites
+        where facts.Backlog.IsUnverifiedAt(site)
+        select WarningHeader.Unattributed($"{NameOf(facts.Operation.Key)} at {site}: "
+            + "unverified: a change that was given up may have been executed there alone. Run 'cheops operations' to see it");
+
     private static IEnumerable<byte[]> OfGroup(ReplicaFacts facts) =>
         facts.GroupWarnings.Select(Quotes.Withheld).Select(WarningHeader.Unattributed);
 
@@ -77,6 +84,7 @@ internal static class ReplicaWarnings
         if (!facts.IsOwn && result is { Excerpt.Length: > 0 }) result = result with { Excerpt = "see 'cheops operations --all'" };
         return operation.StepAt(site) switch
         {
+            _ when operation.IsGivenUp => null,
             SiteStep.Applied when operation.IsRefused =>
                 "executed there, but refused elsewhere. Run 'cheops replicants check' to compare the replicas",
             SiteStep.Applied when operation.Kind == OperationKind.Create && result is { Excerpt.Length: > 0 } => result.Excerpt,
@@ -91,7 +99,7 @@ internal static class ReplicaWarnings
             SiteStep.Failed => $"refused there{Quote(result)}",
             SiteStep.Skipped => $"skipped there{Quote(result)}",
             SiteStep.InDoubt => "in doubt: the change may or may not have been executed there. Run 'cheops operations' to resolve it",
-            _ => WhyPending(site, facts),
+            _ => operation.IsUndecidable ? null : WhyPending(site, facts),
         };
     }
 

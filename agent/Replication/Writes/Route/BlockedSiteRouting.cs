@@ -1,43 +1,69 @@
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Route;
 
 /// <summary>
-/// Forwards a write while this site is stuck on an earlier operation of the replicant, for example because its webhook is down. Decided
-/// here, the write would wait behind that operation, and so would every later write at every site.
+/// Forwards a write that this site should not decide: it is stuck on an earlier operation of the replicant, its replica is unverified, or
+/// its service keeps failing or hangs. Decided here, the write would wait or come into doubt, and hold up later writes at every site.
 /// </summary>
-internal sealed class BlockedSiteRouting(ReplicationContext context, GroupRegistry groups, ResourceIndex index) : IWriteStep
+/// <remarks>A service that refuses connections holds up nothing, so its clients get their errors here.</remarks>
+internal sealed class BlockedSiteRouting(
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, ServiceLimiters limiters, IdTranslation ids) : IWriteStep
 {
-    public bool AppliesTo(WriteContext write) => write.NamesItem;
+    private readonly string _site = context.Site;
 
-    public ValueTask<WriteOutcome?> RunAsync(WriteContext write) =>
-        new(FindDecider(write) is { } site ? new WriteOutcome.Forward(site) : null);
+    public bool AppliesTo(WriteContext write) => write.NamesItem || (write.IsPlanned && IsSick(write.Request.Service));
 
-    private string? FindDecider(WriteContext write)
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        var (request, self) = (write.Request, context.Site);
+        var request = write.Request;
         var record = (write.Plan.Replicant ?? index.Find(request.Service, request.Exchange.ResourcePath))?.Record;
-
-        // The path must mean the replicant at the other site too, which knows only its meta-id.
-        if (record is null || record.LocalIds.GetValueOrDefault(self, record.Key.MetaId) != record.Key.MetaId) return null;
-        if (groups.Find(record.Group) is not { } group) return null;
-        var backlog = group.BacklogOf(record.Key);
-        var isStuck = backlog.Queue.Any(operation =>
-            operation.IsOpenAt(self) && (operation.StepAt(self) == SiteStep.InDoubt || group.WhyWaiting(operation.Id) is not null));
-        if (!isStuck) return null;
-
-        var lagging = backlog.LaggingSites.ToHashSet();
-        return context.Mesh.Sites.NearestFirst().FirstOrDefault(site =>
-            site is { IsSelf: false, State: SiteState.Up } && record.LocalIds.ContainsKey(site.Name)
-            && group.RemainingSites.Contains(site.Name) && !lagging.Contains(site.Name) && MayDecide(request, site))?.Name;
+        if ((record is null ? FindForCreate(write) : FindForChange(write, record)) is not { } site) return default;
+        ids.PrepareForOthers(request);
+        return new(new WriteOutcome.Forward(site));
     }
 
-    // This site would have to follow a write whose credential it has withheld.
-    private static bool MayDecide(in PlannedRequest request, SiteStatus site) =>
-        !site.Troubles.ContainsKey(request.Service) && !NamingSites.Withholds(request, site);
+    private bool IsSick(string service) =>
+        limiters.Of(service).Failures.IsFailing || context.Mesh.Sites.Named(_site)?.Hangs(service) == true;
+
+    // Any other write without a replicant is for a resource that only this site has.
+    private string? FindForCreate(WriteContext write) =>
+        write is { NamesSites: true, Shape: { Kind: OperationKind.Create, Resource.IsVerbatim: false } } && IsSick(write.Request.Service)
+        && write.Sites.All(site => site == _site || context.Mesh.Sites.Named(site)?.Has(PeerFeature.GivingUp) == true)
+            ? FindDecider(write, write.Sites.Contains)
+            : null;
+
+    private string? FindForChange(WriteContext write, ReplicantRecord record)
+    {
+        if (groups.Find(record.Group) is not { } group) return null;
+        var backlog = group.BacklogOf(record.Key);
+        var stuck = backlog.Queue.FirstOrDefault(operation =>
+            operation.IsOpenAt(_site) && (operation.StepAt(_site) == SiteStep.InDoubt || group.WhyWaiting(operation.Id) is not null));
+        var isUnfit = IsSick(record.Key.Service) || backlog.IsUnverifiedAt(_site) || backlog.Queue.Any(IsTakenFromHere);
+        if (stuck is null && !(isUnfit && group.MembersLacking(PeerFeature.GivingUp) is [])) return null;
+
+        // A site that has the same operation left may be stuck for the same reason.
+        return FindDecider(write, site => record.LocalIds.ContainsKey(site) && group.RemainingSites.Contains(site)
+            && !backlog.IsUnverifiedAt(site) && !backlog.Queue.Any(operation => operation.StepAt(site) == SiteStep.InDoubt)
+            && (stuck is not { Decision: Decision.Accepted } || !stuck.IsOpenAt(site)));
+    }
+
+    private bool IsTakenFromHere(OperationView operation) =>
+        operation.IsTakenOver && operation.Origin == _site && operation.IsOpenAt(_site);
+
+    // This site would have to follow a write whose credential it has withheld. No write returns to a site that has handed it on.
+    private string? FindDecider(WriteContext write, Func<string, bool> mayDecide)
+    {
+        var request = write.Request;
+        var passed = Via.Hops(request.Exchange.Origin.Link?.Via ?? "").Select(Via.SiteOf).ToList();
+        return context.Mesh.Sites.NearestFirst().FirstOrDefault(site => !site.IsSelf && site.IsHealthyFor(request.Service)
+            && mayDecide(site.Name) && !passed.Contains(site.Name) && !NamingSites.Withholds(request, site))?.Name;
+    }
 }

@@ -1,0 +1,67 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Reconciliation;
+
+/// <summary>Verifies the replicas that may have a change that was given up, by a comparison with one that cannot.</summary>
+/// <remarks>
+/// Each site compares its own in the background. A read need not show what a request below the item has done, so such a change waits for
+/// a person's check.
+/// </remarks>
+internal sealed class GivenUpChanges
+{
+    /// <summary>The pause before the first comparison, in which a failing service may recover. It doubles each time.</summary>
+    internal const int PauseMinMs = 30_000;
+
+    private const int PauseMaxMs = 600_000;
+
+    private readonly ReplicationContext _context;
+    private readonly GroupRegistry _groups;
+    private readonly ResourceIndex _index;
+    private readonly ReplicaChecks _checks;
+    private readonly WorkQueue<ReplicantKey> _queue;
+
+    public GivenUpChanges(ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaChecks checks)
+    {
+        (_context, _groups, _index, _checks) = (context, groups, index, checks);
+        _queue = context.NewQueue<ReplicantKey>(VerifyOwnAsync, new Backoff(PauseMinMs, PauseMaxMs));
+    }
+
+    public void Tick()
+    {
+        var own = _groups.All.SelectMany(static group => group.Diverged()).Where(IsVerifiedByItself);
+        _queue.Sync(own.Select(static operation => operation.Key).Distinct().Take(Bounds.RepairsMax), PauseMinMs);
+        _queue.Tick();
+    }
+
+    /// <summary>Verifies all unverified replicas of a replicant that are equal to a sound one, for a person's check.</summary>
+    public Task VerifyAsync(ReplicantRecord record, CancellationToken cancellation) =>
+        VerifyAsync(record, static operation => operation.IsGivenUp, cancellation);
+
+    private bool IsVerifiedByItself(OperationView operation) => operation.IsUnverifiedAt(_context.Site) && operation.IsOfItem;
+
+    private async Task<WorkResult> VerifyOwnAsync(ReplicantKey key)
+    {
+        if (_index.Find(key) is { } record) await VerifyAsync(record, IsVerifiedByItself, _context.Closing);
+        return WorkResult.Retry;
+    }
+
+    private async Task VerifyAsync(ReplicantRecord record, Func<OperationView, bool> selects, CancellationToken cancellation)
+    {
+        if (_groups.Find(record.Group) is not { } group || group.BacklogOf(record.Key) is var before && !before.Failed.Any(selects)) return;
+        var applied = group.LastAppliedUnixMs(record.Key, _context.Site);
+        var compared = await _checks.CompareAsync(record, withData: true, isUnlimited: false, cancellation);
+
+        // A later change that only some replicas have yet could make them look alike.
+        var after = group.BacklogOf(record.Key);
+        if (applied != group.LastAppliedUnixMs(record.Key, _context.Site)) return;
+        if (compared.Any(check => check.State == ReplicaState.Differs && !after.HasFailedAt(check.Site))) return;
+        var equal = compared.Where(one => one.State == ReplicaState.Same && after.OpenAt(one.Site) == 0).Select(one => one.Site).ToList();
+        var hasMeasure = equal.Any(site => !after.HasFailedAt(site)) || group.RemainingSites.All(equal.Contains);
+        if (!hasMeasure || !equal.Contains(_context.Site)) return;
+        await SupersededFailures.SkipAsync(group, [.. before.Failed.Where(selects)], [.. equal], cancellation);
+    }
+}
