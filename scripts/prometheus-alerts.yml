@@ -21,6 +21,13 @@ groups:
           summary: "The disk of the data directory has {{ $value | humanize1024 }}B free"
           description: "Free some space on that file system."
 
+      - alert: CheopsDiskUnwritable
+        expr: cheops_disk_unwritable > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The disk of {{ $labels.cheops_member }} takes no writes ({{ $labels.state }})"
+          description: "Check the disk at that site. Free some space on a full one, and restart the agent after a failed one is repaired."
+
       - alert: CheopsCertificateExpired
         expr: cheops_certificate_expiry_seconds < 0
         labels: {severity: critical}

@@ -22,6 +22,9 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
     private readonly ITimer _timer;
     private ImmutableArray<Func<DiskState>> _stores = [];
     private volatile DiskState _state;
+#pragma warning disable CA2213 // It has no timer, and abandoned writes still ask for its token.
+    private volatile CancellationTokenSource _stall = new();
+#pragma warning restore CA2213
     private int _isTicking;
 
     // Only the tick uses these, and one tick runs at a time.
@@ -30,6 +33,7 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
     private TimeSpan _waited;
     private TimeSpan _roomLeftToProve;
     private bool _isStalled;
+    private bool _wasWaiting;
 
     /// <summary>Begins to watch.</summary>
     public DiskWatch(DiskWrites writes, TimeProvider time)
@@ -44,6 +48,12 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
 
     /// <inheritdoc/>
     public event Action? Changed;
+
+    /// <inheritdoc/>
+    public CancellationToken Stalled => _stall.Token;
+
+    /// <summary>Told true at each tick while a write keeps its thread for long, and false once afterwards.</summary>
+    public Action<bool>? Waiting { get; init; }
 
     /// <summary>Adds a store that knows when it is full or has failed.</summary>
     /// <param name="state">Returns that, without waiting for the disk.</param>
@@ -72,7 +82,10 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
         var now = _writes.Now;
         var isQuiet = now == _seen && now.Oldest == 0;
         JudgeWrites(now, passed);
-        var state = Judge(passed);
+        var isWaiting = _isStalled || _waited >= Tick;
+        if (isWaiting || _wasWaiting) Waiting?.Invoke(_wasWaiting = isWaiting);
+        var (state, stall) = (Judge(passed), _isStalled ? _stall : null);
+        if (!_isStalled && _stall.IsCancellationRequested) _stall = new();
         if (state != _state)
         {
             _state = state;
@@ -81,7 +94,9 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
 
         if (!isQuiet || state is DiskState.Full or DiskState.Stalled)
         {
+            // Whoever is woken goes on in this thread, and may block.
             TickLater();
+            stall?.Cancel();
             return;
         }
 

@@ -11,6 +11,9 @@ public interface IDiskHealth
     /// <summary>The state now.</summary>
     DiskState State { get; }
 
+    /// <summary>Cancelled when the disk stalls, or at once if it is stalled. It ends a wait that would last as long.</summary>
+    CancellationToken Stalled => default;
+
     /// <summary>Raised after each change of <see cref="State"/>, with no lock held. A handler must not block.</summary>
     event Action? Changed;
 

@@ -25,6 +25,7 @@ internal sealed class KeyStream : IDisposable
         {
             data.CopyTo(buffer);
             Apply(buffer.AsSpan(0, data.Length), offset);
+            using var write = DiskWrites.OfProcess.Begin();
             await RandomAccess.WriteAsync(file, buffer.AsMemory(0, data.Length), fileOffset, cancellation);
         }
         finally

@@ -26,6 +26,7 @@ public static partial class LinuxFile
     /// <summary>Makes a file without a name in a directory, which is created if absent.</summary>
     internal static SafeFileHandle OpenUnlinked(string directory, FileOptions options)
     {
+        using var write = DiskWrites.OfProcess.Begin();
         Directory.CreateDirectory(directory);
         var path = Path.Combine(directory, Path.GetRandomFileName());
         var handle = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None, options);

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Api;
 
@@ -21,6 +22,7 @@ internal static class SiteInfos
             Through = Omitted.IfEmpty(site.Through),
             Reason = Omitted.IfEmpty(site.Reason),
             Services = Sorted(site.Services),
+            Disk = site.Disk != DiskState.Working && site.State is SiteState.Up or SiteState.Draining ? site.Disk.Name() : null,
             NotAnswering = Omitted.IfEmpty(Sorted(site.Troubles)),
             AgentVersion = Omitted.IfEmpty(site.AgentVersion),
         };

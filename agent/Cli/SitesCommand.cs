@@ -95,8 +95,11 @@ internal static class SitesCommand
         return string.Join(", ", services) is { Length: > 0 } list ? list : "-";
     }
 
-    private static IEnumerable<string> TroublesOf(SiteInfo site) =>
-        site.NotAnswering is { } reasons ? reasons.Keys.Select(service => $"{service} does not respond: {reasons[service]}") : [];
+    private static IEnumerable<string> TroublesOf(SiteInfo site)
+    {
+        if (site.Disk is { } disk) yield return disk == "failed" ? "its disk has failed" : $"its disk is {disk}";
+        foreach (var (service, reason) in site.NotAnswering ?? []) yield return $"{service} does not respond: {reason}";
+    }
 
     private static string[] RightsOf(SiteInfo site) =>
         [.. Narrowed(site.Allows, "allows this site"), .. Narrowed(site.AllowedHere, "allowed here")];

@@ -43,11 +43,12 @@ internal sealed class EditionTransfer(FleetParts parts, Fleet fleet)
         using var turn = await _turns.TakeAsync(this, parts.Closing);
         if (fleet.Editions.Lacking(root).Count == 0) return true;
         var neighbours = parts.Links.Neighbours.Select(static one => one.Name).Where(fleet.MayHaveContents).ToList();
-        var isAwaited = neighbours.Count > SourcesMax;
-        foreach (var source in InTurn(neighbours))
+        var sick = parts.Links.Neighbours.Where(static one => one.IsSick).Select(static one => one.Name).ToHashSet();
+        var isAwaited = neighbours.Count(site => !sick.Contains(site)) > SourcesMax;
+        foreach (var source in InTurn(neighbours, sick))
         {
             if (await FetchFromAsync(source, root) is var answer && answer == Answer.Served) return true;
-            isAwaited |= answer == Answer.NotYet;
+            isAwaited |= answer == Answer.NotYet && !sick.Contains(source);
         }
 
         _skipped += SourcesMax;
@@ -82,10 +83,12 @@ internal sealed class EditionTransfer(FleetParts parts, Fleet fleet)
         return batch.Written.IsEmpty ? new[] { (byte)Answer.NotYet } : (byte[])[(byte)Answer.Served, .. Packing.Pack(batch.Written.Span)];
     }
 
-    private IEnumerable<string> InTurn(List<string> neighbours)
+    private IEnumerable<string> InTurn(List<string> neighbours, HashSet<string> sick)
     {
         var others = neighbours.Select((_, at) => neighbours[(at + _skipped) % neighbours.Count]);
-        return others.OrderBy(site => site != Source).Take(SourcesMax);
+
+        // A sick one comes last in each turn, and may be the only one that has the edition.
+        return others.OrderBy(site => site != Source).Take(SourcesMax).OrderBy(sick.Contains);
     }
 
     private async Task<Answer> FetchFromAsync(string source, ObjectHash root)

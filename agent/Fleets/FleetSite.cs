@@ -33,21 +33,23 @@ internal sealed class FleetSite
     private readonly long _startedAt;
     private readonly Lock _gate = new();
     private readonly Chore _labels;
+    private readonly NewsDetour _detour;
 
     // The unknown fleets of which a site has told a head that no member has signed.
     private volatile ImmutableHashSet<string> _unproven = [];
     private volatile ImmutableSortedDictionary<string, Fleet> _fleets =
         ImmutableSortedDictionary.Create<string, Fleet>(StringComparer.Ordinal);
     private (long Labels, long Trust) _reviewed;
-    private HashSet<string> _neighbours = [];
+    private HashSet<(string Name, bool IsSick)> _neighbours = [];
     private Distrust _distrust = Distrust.None;
     private long? _distrustSince;
     private long _announced;
     private volatile bool _isRelearning;
+    private bool _wasSick;
 
     public FleetSite(FleetParts parts)
     {
-        (_parts, News) = (parts, new(parts, this));
+        (_parts, News, _detour) = (parts, new(parts, this), new(parts, this));
         (_startedAt, _isRelearning) = (parts.Time.GetTimestamp(), parts.HasBegunEmpty || parts.IsCopy);
         _labels = new(parts, "storing labels", () =>
         {
@@ -70,7 +72,7 @@ internal sealed class FleetSite
         _fleets.Values.Aggregate(_parts.Labels.Digest, static (sum, fleet) => unchecked(sum + fleet.Head.Statement!.Digest));
 
     /// <summary>Completes when no background work runs, once the agent closes.</summary>
-    public Task Ended => Task.WhenAll([News.Chore.Ended, _labels.Ended, .. All.Select(static fleet => fleet.Ended)]);
+    public Task Ended => Task.WhenAll([News.Chore.Ended, _detour.Ended, _labels.Ended, .. All.Select(static fleet => fleet.Ended)]);
 
     public Fleet? Find(string name) => _fleets.GetValueOrDefault(name);
 
@@ -90,7 +92,9 @@ internal sealed class FleetSite
     public void Tick()
     {
         var neighbours = _parts.Links.Neighbours;
+        RetryAfterSickness();
         News.Tick(neighbours);
+        _detour.Tick(neighbours);
         if (_isRelearning && _parts.HasPassed(_startedAt, RelearnMs) && News.IsCurrent) _isRelearning = false;
         EndWhatIsStolen();
         if (_parts.Labels.IsUntidy && _labels.IsIdle) _labels.Request();
@@ -185,6 +189,20 @@ internal sealed class FleetSite
             && head.Epoch.Count <= _parts.NowUnixMs / 1000;
     }
 
+    // The pauses of what has failed may have grown to minutes.
+    private void RetryAfterSickness()
+    {
+        var isOver = _wasSick;
+        _wasSick = _parts.Links.IsSick;
+        if (!isOver || _wasSick) return;
+        News.Chore.Request();
+        foreach (var fleet in All)
+        {
+            fleet.Review();
+            fleet.NoteNewNeighbour();
+        }
+    }
+
     private void EndWhatIsStolen()
     {
         if (_parts.Trust.Distrust is var distrust && distrust != _distrust)
@@ -216,9 +234,12 @@ internal sealed class FleetSite
     private void TickFleets(IReadOnlyList<Neighbour> neighbours)
     {
         var now = (_parts.Labels.Digest, _parts.Trust.Version);
-        var (isChanged, hasNewNeighbour) = (now != _reviewed, neighbours.Any(one => !_neighbours.Contains(one.Name)));
+
+        // A neighbour that falls sick or recovers changes the ways, as a new one does.
+        var (isChanged, hasNewNeighbour) = (now != _reviewed, neighbours.Any(one => !_neighbours.Contains((one.Name, one.IsSick))));
         _reviewed = now;
-        if (hasNewNeighbour || neighbours.Count != _neighbours.Count) _neighbours = [.. neighbours.Select(static one => one.Name)];
+        if (hasNewNeighbour || neighbours.Count != _neighbours.Count)
+            _neighbours = [.. neighbours.Select(static one => (one.Name, one.IsSick))];
         foreach (var fleet in All)
         {
             if (isChanged) fleet.Review();

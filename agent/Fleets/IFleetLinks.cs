@@ -34,16 +34,23 @@ internal enum FleetCall
 /// <summary>A site with a standing link that is up.</summary>
 /// <param name="Name">The site.</param>
 /// <param name="Digest">The digest of its heads and labels; 0 for none.</param>
-internal sealed record Neighbour(string Name, long Digest);
+internal sealed record Neighbour(string Name, long Digest)
+{
+    /// <summary>Whether its disk takes no write. It then gets no news, but may serve what it has, and pass reports on.</summary>
+    public bool IsSick { get; init; }
+}
 
 /// <summary>The links, as fleets use them.</summary>
 internal interface IFleetLinks
 {
-    /// <summary>The neighbours whose agents know fleets, nearest first.</summary>
+    /// <summary>The neighbours whose agents know fleets: nearest first, and the sick ones last.</summary>
     IReadOnlyList<Neighbour> Neighbours { get; }
 
     /// <summary>Whether this site's own line is metered.</summary>
     bool IsMetered { get; }
+
+    /// <summary>Whether this site's own disk takes no write.</summary>
+    bool IsSick { get; }
 
     /// <summary>The neighbours that have said that they are linked with a site. The hint may be outdated.</summary>
     IEnumerable<string> Between(string site);

@@ -29,8 +29,9 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
             if (known.Sites == sites) return known.Neighbours;
             var up = sites.Where(
                 static site => site is { IsSelf: false, IsOccasional: false, State: SiteState.Up } && site.Has(PeerFeature.Fleets));
-            return (_known =
-                new(sites, [.. up.OrderBy(Rank).Select(static site => new Neighbour(site.Name, site.Digests.Fleets))])).Neighbours;
+            var neighbours = up.OrderBy(static site => !site.IsUpAndWritable).ThenBy(Rank)
+                .Select(static site => new Neighbour(site.Name, site.Digests.Fleets) { IsSick = !site.IsUpAndWritable });
+            return (_known = new(sites, [.. neighbours])).Neighbours;
         }
     }
 
@@ -38,8 +39,12 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
     public bool IsMetered => isMetered;
 
     /// <inheritdoc/>
+    public bool IsSick => mesh.Sites.Any(static site => site is { IsSelf: true, Disk: not DiskState.Working });
+
+    /// <inheritdoc/>
     public IEnumerable<string> Between(string site) =>
-        RelayChoice.Next(site, mesh.Sites, 0).Intersect(Neighbours.Select(static one => one.Name));
+        RelayChoice.Next(site, mesh.Sites, 0).Intersect(Neighbours.Select(static one => one.Name))
+            .OrderBy(between => mesh.Sites.Named(between)?.IsUpAndWritable != true);
 
     /// <inheritdoc/>
     public void Announce(long digest) => mesh.Announce(digests => digests with { Fleets = digest });

@@ -56,8 +56,8 @@ internal sealed class NewsExchange
 
     public Chore Chore { get; }
 
-    /// <summary>Whether there are neighbours, and none has news.</summary>
-    public bool IsCurrent => _parts.Links.Neighbours is [_, ..] neighbours && !neighbours.Any(HasNews);
+    /// <summary>Whether a neighbour can know the news, and none has any.</summary>
+    public bool IsCurrent => _parts.Links.Neighbours is [{ IsSick: false }, ..] neighbours && !neighbours.Any(HasNews);
 
     public void Tick(IReadOnlyList<Neighbour> neighbours)
     {

@@ -100,7 +100,7 @@ internal sealed class WaveKeeper
 
     /// <summary>Responds to <see cref="FleetCall.Awake"/>.</summary>
     public static ReadOnlyMemory<byte> ServeAwake(FleetParts parts, Fleet fleet, int wave) => Packing.Pack(new EntryWriter().Texts(
-        [.. parts.Links.Neighbours.Select(static one => one.Name)
+        [.. parts.Links.Neighbours.Where(static one => !one.IsSick).Select(static one => one.Name)
             .Where(site => fleet.Matches(site) && Head.WaveOf(parts.Labels.Of(site)) == wave)])
         .Written.Span);
 
@@ -126,9 +126,12 @@ internal sealed class WaveKeeper
     private async Task<HashSet<string>> AwakeAsync(Head head)
     {
         if (_awake.Number == head.Number && !_parts.HasPassed(_awake.At, AwakeAgeMaxMs)) return _awake.Sites;
-        HashSet<string> awake = [.. _parts.Links.Neighbours.Select(static one => one.Name)];
+
+        // A site with a sick disk could not even report, so a wave passes without it.
+        var neighbours = _parts.Links.Neighbours;
+        HashSet<string> awake = [.. neighbours.Where(static one => !one.IsSick).Select(static one => one.Name)];
         var request = new EntryWriter().Text(head.Name).Byte((byte)head.Wave).Written;
-        foreach (var asked in awake.Order(StringComparer.Ordinal).ToList().Chunk(AskedAtOnceMax))
+        foreach (var asked in neighbours.Select(static one => one.Name).Order(StringComparer.Ordinal).Chunk(AskedAtOnceMax))
         {
             if (Sites(head).TrueForAll(site => site.Wave != head.Wave || awake.Contains(site.Name))) break;
             foreach (var response in await Task.WhenAll(asked.Select(site => _parts.Links.CallAsync(site, FleetCall.Awake, request))))

@@ -31,6 +31,11 @@ internal static class AlertKinds
             "The file system of the data directory has less than 16 MiB free. On a full disk the agent refuses replicated changes.",
             "Free some space on that file system."),
         new(
+            "CheopsDiskUnwritable", Critical, AtOnce,
+            "The disk of this site or a linked one is full, has completed no write for 5 s, or has failed a sync. The other sites go "
+            + "on without that site.",
+            "Check the disk at that site. Free some space on a full one, and restart the agent after a failed one is repaired."),
+        new(
             "CheopsCertificateExpired", Critical, AtOnce,
             "A certificate that the agent uses has expired. A renewed file counts only after a reload. In a file with several CAs, "
             + "the last to expire counts.",

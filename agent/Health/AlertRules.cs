@@ -35,6 +35,7 @@ internal static class AlertRules
             Shared = "the disk of its data directory is full",
             Describe = Disk,
         },
+        new("CheopsDiskUnwritable", "disk", Gauges.DiskUnwritable, Breach.Above, 0) { IsCritical = true, Describe = DiskAlerts.Describe },
         new("CheopsCertificateExpired", "certificate", Gauges.CertificateExpiry, Breach.Below, 0)
         {
             IsCritical = true,

@@ -1,6 +1,7 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Health;
 
@@ -231,6 +232,12 @@ internal static class Gauges
         "Free space on the file system of the data directory.",
         static now => now.Disk is { } disk ? [new(disk.FreeBytes) { Detail = disk.Directory }] : []);
 
+    public static readonly Gauge DiskUnwritable = new(
+        "cheops_disk_unwritable",
+        "1 for this site, or a linked one, while its disk is full, stalled or failed. Absent otherwise.",
+        static now => now.Sites.Where(site => site.Disk != DiskState.Working && (site.IsSelf || now.StateOf(site) == "up"))
+            .Select(static site => new Reading(1, new(Member, site.Name), new(State, site.Disk.Name()))));
+
     public static readonly Gauge DiskSize = new(
         "cheops_disk_size_bytes",
         "Size of the file system of the data directory.",
@@ -250,6 +257,7 @@ internal static class Gauges
         Groups, UnavailableGroups, Differing, Conflicts, FleetStopped, FleetSites,
         Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
         Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed, AddressAbsent, ReloadFailed, RestartNeeded, RedirectionUp,
+        DiskUnwritable,
     ];
 
     public static void Write(MetricsWriter metrics, Vitals now)

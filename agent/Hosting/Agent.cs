@@ -7,6 +7,7 @@ using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Dashboard;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Health;
+using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Membership;
@@ -109,14 +110,15 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _named.Show(_mesh.Node);
         _mesh.Node.IsProven = site => !_named.IsUnproven(site);
         _mesh.Node.SetPolicy(policy);
-        _disk = new DiskWatch(context.Writes, context.Time);
+        _disk = new DiskWatch(context.Writes, context.Time) { Waiting = new BlockedThreads(context.CoarseTime).Relieve };
+        _disk.Add(new DiskRoom(context.Data.Path).Check);
         _disk.Changed += () => _mesh.Node.SetDisk(_disk.State);
         _workflows = new WorkflowTable(context.Time, WorkflowIds.Next, _profiles) { Shrunk = context.MemoryFreed };
         var sweep = TimeSpan.FromMilliseconds(WorkflowSweepMs);
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);
         _loans = new LoanKeeper(context.Data, "loans", Warn);
         _lent = new LoanKeeper(context.Data, "lent", Warn);
-        _bodies = new FileBodyStore(context.Data.PathOf("bodies"));
+        _bodies = new FileBodyStore(context.Data.PathOf("bodies")) { Disk = _disk };
         _planner = new Planner(_settings.Site, _services.Keys.Concat(_profiles.ServiceNames), EmptyReplicantIndex.Instance)
         {
             LabelsOf = site => _mesh!.Node.LabelsOf(site),
@@ -142,10 +144,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
         };
         _members = _membership.Members;
         _replication = new AgentReplication(
-            context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail))
+            context, _profiles, _mesh.Node, _services, _credentials, _deadlines, _disk, Warn, detail => Recovered(_log, detail))
         {
             Members = _members,
-            Disk = _disk,
             Trust = _membership.Trust,
             Labels = _membership.Labels,
             Secrets = _secrets,
@@ -157,7 +158,11 @@ public sealed partial class Agent : IAgent, IAgentStatus
         };
         _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
         _thefts = new AgentThefts(_membership, _replication, _mesh.Node, _named, _deadlines, context.Time);
-        _health = new AgentHealth(context, this, _membership, _replication, _services.Values) { MeshListens = () => _mesh.Listens };
+        _health = new AgentHealth(context, this, _membership, _replication, _services.Values)
+        {
+            MeshListens = () => _mesh.Listens,
+            Disk = _disk,
+        };
         _health.Load(_settings);
     }
 
@@ -385,12 +390,17 @@ public sealed partial class Agent : IAgent, IAgentStatus
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
-        await _health.DisposeAsync();
-        await _listeners.CloseAsync();
-        await _membership.JoinWithAsync(null);
-        _known.Dispose();
-        await _members.DisposeAsync();
-        await _replication.DisposeAsync();
+        // What is durable survives any end. So the stores are left as a crash would leave them, with the keys that they may still use.
+        var closed = Task.Run(CloseStoresAsync);
+        await closed.WaitAsync(_disk.Stalled).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!closed.IsCompleted)
+        {
+            Warn("the disk is stalled, so the agent ends without closing its files. The next start recovers them");
+            await _mesh.DisposeAsync();
+            return;
+        }
+
+        await closed;
         await _versions.DisposeAsync();
         await _watch.DisposeAsync();
         _disk.Dispose();
@@ -398,12 +408,22 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _listeners.Dispose();
         foreach (var service in _services.Values) await service.Pool.DisposeAsync();
         await _workflowSweep.DisposeAsync();
-        await _loans.DisposeAsync();
-        await _lent.DisposeAsync();
         if (_tracing is not null) await _tracing.DisposeAsync();
         _deadlines.Dispose();
         _membership.Dispose();
         _secrets.Dispose();
+    }
+
+    private async Task CloseStoresAsync()
+    {
+        await _health.DisposeAsync();
+        await _listeners.CloseAsync();
+        await _membership.JoinWithAsync(null);
+        _known.Dispose();
+        await _members.DisposeAsync();
+        await _replication.DisposeAsync();
+        await _loans.DisposeAsync();
+        await _lent.DisposeAsync();
     }
 
     // ---- status -------------------------------------------------------------------------------------------------

@@ -9,6 +9,7 @@ using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Proto;
+using Cheops.Store;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
@@ -28,10 +29,17 @@ internal sealed partial class AgentHealth(
     private readonly ILogger _log = context.Log.CreateLogger("alerts");
     private readonly ServiceStreaks _streaks = new(services, context.Time);
     private volatile List<CertificateEnd> _configured = [];
+    private volatile DiskSpace? _space;
+    private volatile string? _redirectionFailure;
     private ITimer? _timer;
 
     /// <summary>Where the agent's servers take links now.</summary>
     public required Func<IEnumerable<IPEndPoint>> MeshListens { get; init; }
+
+    /// <summary>While it is stalled, what is read from the data directory stays as it was.</summary>
+    public required IDiskHealth Disk { get; init; }
+
+    private bool IsStalled => Disk.State == DiskState.Stalled;
 
     /// <inheritdoc cref="Vitals.ReloadFailure"/>
     public string ReloadFailure { get; set; } = "";
@@ -44,7 +52,7 @@ internal sealed partial class AgentHealth(
         Readiness = agent.Readiness,
         Sites = agent.Sites,
         Services = _streaks.Read(),
-        Disk = DiskOf(context.Data.Path),
+        Disk = IsStalled ? _space : _space = DiskOf(context.Data.Path),
         Certificates = [.. _configured, .. membership.Members.CertificateEnds()],
 
         // A person may have joined with another invitation since.
@@ -52,7 +60,7 @@ internal sealed partial class AgentHealth(
         AbsentAddresses = [.. AbsentAddresses.Of(context.Settings), .. AbsentAddresses.Among(Variables.MeshListen, MeshListens())],
         NeedingRestart = NeedingRestart,
         ReloadFailure = ReloadFailure,
-        RedirectionFailure = RedirectionFailure(),
+        RedirectionFailure = IsStalled ? _redirectionFailure : _redirectionFailure = RedirectionFailure(),
         Incidents = replication.Incidents.All,
         Replication = replication.Opened?.Vitals.Read() ?? new(),
         Fleets = replication.Opened?.Fleets.Site is { } fleets ? [.. fleets.All.Select(fleet => FleetInfos.Of(fleets.Parts, fleet))] : [],

@@ -39,12 +39,13 @@ namespace Cheops.Agent.Hosting;
 /// <param name="services">The services here.</param>
 /// <param name="credentials">The credentials of services.</param>
 /// <param name="deadlines">Where time is counted.</param>
+/// <param name="disk">The state of the disk.</param>
 /// <param name="warn">Told what a person should know of.</param>
 /// <param name="tell">Told what was recovered.</param>
 /// <remarks>Until then, former replicas have their service's own ids again, and meta-ids get 404.</remarks>
 internal sealed class AgentReplication(
     AgentContext context, ProfileSet profiles, MeshNode mesh, FrozenDictionary<string, LocalService> services,
-    ServiceCredentials credentials, Deadlines deadlines, Action<string> warn, Action<string> tell)
+    ServiceCredentials credentials, Deadlines deadlines, DiskWatch disk, Action<string> warn, Action<string> tell)
     : IApiSection, IAsyncDisposable
 {
     private readonly string _site = context.Settings.Site;
@@ -57,12 +58,10 @@ internal sealed class AgentReplication(
 
     /// <summary>The site's incidents. They outlive its replication.</summary>
     public IncidentBook Incidents { get; } =
-        new(context.Data.Read(IncidentBook.FileName), text => context.Data.Keep(IncidentBook.FileName, text), context.Time);
+        new(context.Data.Read(IncidentBook.FileName), Keeper(context, disk, IncidentBook.FileName), context.Time);
 
     /// <summary>The invited sites: who is gone for good is removed from among them, and from the groups here.</summary>
     public required Members Members { get; init; }
-
-    public required DiskWatch Disk { get; init; }
 
     public required IFleetTrust Trust { get; init; }
 
@@ -94,8 +93,8 @@ internal sealed class AgentReplication(
         var unreported = mayHaveReplicants ? new UnreportedMark(context.Data, warn) : null;
         var (seal, keyring) = (Secrets.Seal, Secrets.Keyring);
         _stores ??= await ReplicationStores.OpenAsync(
-            context.Data, context.Time, tell, TellDamage, context.Recovering, () => unreported?.Set(), keyring);
-        Disk.Add(_stores.CheckDisk);
+            context.Data, context.Time, tell, TellDamage, context.Recovering, () => unreported?.Set(), keyring, disk);
+        _stores.ReportTo(disk);
         seal.Changed = () => mesh.SetData(context.Data.Incarnation, seal.PublicKey);
         seal.Changed();
         var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh, () => Members.Gone)
@@ -131,17 +130,17 @@ internal sealed class AgentReplication(
             Seal = seal,
             Keyring = keyring,
             Renewal = new(Secrets.EncryptAnew, line => _log.Event(LogLevel.Information, "SealingKey", line)),
-            SiteKeys = new SiteKeys(context.Data.Read("sites.keys"), text => context.Data.Keep("sites.keys", text), warn),
-            SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), text => context.Data.Keep("sites.versions", text), warn,
+            SiteKeys = new SiteKeys(context.Data.Read("sites.keys"), Keeper(context, disk, "sites.keys"), warn),
+            SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), Keeper(context, disk, "sites.versions"), warn,
                 "what other sites' agents understand"),
             SiteUsers = new SiteKeys(
-                context.Data.Read("sites.users"), text => context.Data.Keep("sites.users", text), warn, "which sites have CHEOPS_USERS"),
+                context.Data.Read("sites.users"), Keeper(context, disk, "sites.users"), warn, "which sites have CHEOPS_USERS"),
             Deadlines = deadlines,
             Time = context.Time,
             Random = RandomNumberGenerator.Fill,
             Protocol = parts => new RaftProtocol(
                 parts with { AcceptCopy = isCopy ? MarkAsOriginal : null },
-                machines => _stores.OpenHost(transport, machines, context.Time, isCopy, Disk),
+                machines => _stores.OpenHost(transport, machines, context.Time, isCopy, disk),
                 () => Members.Gone),
             NoteReported = unreported is { IsSet: true } ? unreported.Clear : null,
             Restored = new(OnlyValues.ReadFile(context.Data.Path), KeepRestored),
@@ -156,6 +155,7 @@ internal sealed class AgentReplication(
             Workflows = Workflows,
             LongCommands = LongCommands,
             Tracer = Tracer,
+            Disk = disk,
             Loans = Loans,
             Lent = Lent,
             Incidents = Incidents,
@@ -171,9 +171,13 @@ internal sealed class AgentReplication(
         _api = opened.Api;
     }
 
+    // The writers of these files try again later, and requests or timers wait for them.
+    private static Action<string> Keeper(AgentContext context, DiskWatch disk, string file) =>
+        text => context.Data.Keep(file, disk.State == DiskState.Stalled ? throw new IOException("the disk is stalled") : text);
+
     private FasterOperationLog Watched(FasterOperationLog log)
     {
-        Disk.Add(log.CheckDisk);
+        disk.Add(log.CheckDisk);
         return log;
     }
 

@@ -2,7 +2,6 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Store;
@@ -46,10 +45,11 @@ internal sealed class ReplicationStores : IAsyncDisposable
     /// <param name="step">Called again and again as long as it gets on.</param>
     /// <param name="beforeLoss">Called before a log is begun anew, or loses a part.</param>
     /// <param name="keys">Has the keys of large bodies and of the journal.</param>
+    /// <param name="disk">The state of the disk.</param>
     /// <exception cref="IOException">Something cannot be opened; the message says what and what to do.</exception>
     public static async ValueTask<ReplicationStores> OpenAsync(
         DataDirectory data, TimeProvider time, Action<string> tell, Action<string> warn, Action step, Action? beforeLoss = null,
-        Keyring? keys = null)
+        Keyring? keys = null, IDiskHealth? disk = null)
     {
         var begun = time.GetTimestamp();
         var (log, groups, journal) = OpenLog();
@@ -71,7 +71,7 @@ internal sealed class ReplicationStores : IAsyncDisposable
         {
             if (table.Count > 0) data.CloseToEarlierVersions();
         };
-        var contents = new FileContentStore(data.PathOf("contents"), time, keys: keys);
+        var contents = new FileContentStore(data.PathOf("contents"), time, keys: keys) { Disk = disk };
         var stores = new ReplicationStores(log, groups, journal, table, contents, keys);
         tell(
             $"recovered {log.Recovery.Records} records of the operation log ({log.DiskBytes >> 20} MiB), groups: {groups.GroupCount}, "
@@ -115,8 +115,12 @@ internal sealed class ReplicationStores : IAsyncDisposable
         IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines, TimeProvider time, bool isCopy, IDiskHealth disk) =>
         new(new GroupHost(_log, _groups, transport, machines, _retention, time, Random.Shared, isCopy: isCopy, disk: disk));
 
-    /// <inheritdoc cref="FasterOperationLog.CheckDisk"/>
-    public DiskState CheckDisk() => _log.CheckDisk();
+    /// <summary>Has the log and the table count for the state of the disk.</summary>
+    public void ReportTo(DiskWatch disk)
+    {
+        disk.Add(_log.CheckDisk);
+        disk.Add(Table.CheckDisk);
+    }
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -39,6 +39,14 @@ internal static class Nearness
     /// <summary>The nearest of some sites.</summary>
     public static string Nearest(this ImmutableArray<SiteStatus> known, IEnumerable<string> names) => known.NearestFirst(names).First();
 
+    /// <summary>The nearest of some sites that can record a change; the nearest if none can.</summary>
+    public static string NearestWritable(this ImmutableArray<SiteStatus> known, IEnumerable<string> names) =>
+        known.NearestFirst(names).OrderBy(name => known.Named(name)?.IsUpAndWritable != true).First();
+
+    /// <summary>The sites whose disks are not known to be sick.</summary>
+    public static IEnumerable<SiteStatus> WithWorkingDisk(this ImmutableArray<SiteStatus> known) =>
+        known.Where(static site => site.Disk == Proto.DiskState.Working);
+
     /// <summary>What is known of one site; null for nothing.</summary>
     public static SiteStatus? Named(this ImmutableArray<SiteStatus> known, string name)
     {
@@ -90,7 +98,7 @@ internal static class Nearness
     {
         var between = known.FirstOrDefault(site => pair.Contains(site.Name) && site.Through.Length > 0)?.Through;
         return known.Where(site => !site.IsSelf && !pair.Contains(site.Name)).NearestFirst()
-            .OrderBy(site => !IsThere(site) ? 2 : site.Name == between || site.IsOccasional ? 1 : 0);
+            .OrderBy(site => !site.IsUpAndWritable ? 2 : site.Name == between || site.IsOccasional ? 1 : 0);
     }
 
     /// <summary>

@@ -71,6 +71,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Digests = new IdentityDigests(parts.Seal.DeriveKey("identities")),
             Transfers = parts.Blobs.Transfers,
             Tracer = parts.Tracer,
+            Disk = parts.Disk,
             Closing = _closing.Token,
         };
         ReplicationLog.Subscribe(context, parts.Warn);

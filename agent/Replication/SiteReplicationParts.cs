@@ -88,6 +88,9 @@ internal sealed class SiteReplicationParts
 
     public required RandomBytes Random { get; init; }
 
+    /// <summary>The state of this site's disk.</summary>
+    public IDiskHealth Disk { get; init; } = IDiskHealth.Unwatched;
+
     /// <summary>Null while tracing is off.</summary>
     public Tracer? Tracer { get; init; }
 

@@ -79,7 +79,7 @@ public sealed record HeartbeatStatus
     /// <summary>The sites of <see cref="RoundTrips"/> that the sender has no direct link with now. Told on metered links.</summary>
     public ImmutableArray<string> Away { get; init; } = [];
 
-    /// <summary>The same sites, told on all links by a site that passes changes on for others.</summary>
+    /// <summary>The same sites and those with a sick disk, told on all links by a site that passes changes on for others.</summary>
     public ImmutableArray<string> Unlinked { get; init; } = [];
 
     /// <summary>Whether the sender needs the link, and wants to hear at once that the receiver is there.</summary>
@@ -199,8 +199,7 @@ public sealed record HeartbeatStatus
 
     private void WriteDisk(Utf8JsonWriter json)
     {
-        if (Disk != DiskState.Working)
-            json.WriteString("disk", Disk switch { DiskState.Full => "full", DiskState.Stalled => "stalled", _ => "failed" });
+        if (Disk != DiskState.Working) json.WriteString("disk", Disk.Name());
     }
 
     // Whatever a later version calls a sick disk, it is a sick one.

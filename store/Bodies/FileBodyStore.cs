@@ -30,6 +30,9 @@ public sealed class FileBodyStore(
     /// <summary>Bytes on disk at this moment.</summary>
     public long SpilledBytes => Interlocked.Read(ref _spilled);
 
+    /// <summary>While the disk is stalled, no body spills, and none waits for it.</summary>
+    public IDiskHealth Disk { get; init; } = IDiskHealth.Unwatched;
+
     /// <inheritdoc/>
     public BodySpool Create() => new Spool(this);
 
@@ -75,16 +78,21 @@ public sealed class FileBodyStore(
         private async ValueTask SpillAsync(ReadOnlyMemory<byte> data, CancellationToken cancellation)
         {
             store.Reserve(data.Length);
+            var stalled = store.Disk.Stalled;
             try
             {
-                _file ??= store.OpenUnlinked();
+                // The caller may be on the thread of all sockets. A write that is left behind has its own copy of the data.
+                stalled.ThrowIfCancellationRequested();
+                _file ??= await Task.Run(store.OpenUnlinked, cancellation).WaitAsync(stalled);
                 _cipher ??= new KeyStream(RandomNumberGenerator.GetBytes(32));
-                await _cipher.WriteAsync(_file, data, _inFile, _inFile, cancellation);
+                await _cipher.WriteAsync(_file, data, _inFile, _inFile, cancellation).AsTask().WaitAsync(stalled);
                 _inFile += data.Length;
             }
             catch (Exception e)
             {
                 store.Release(data.Length);
+                if (e is OperationCanceledException && stalled.IsCancellationRequested)
+                    throw new BodyStoreException(BodyStoreError.Failed, "the disk for buffering bodies is stalled");
                 if (e is IOException or UnauthorizedAccessException) throw Translated(e);
                 throw;
             }

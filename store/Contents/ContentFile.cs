@@ -26,7 +26,11 @@ internal sealed class ContentFile(SafeFileHandle handle, byte[]? key) : IDisposa
         return keys is not null && header.AsSpan().SequenceEqual(HeaderOf(name, keys.KeyOf(name))) ? name : null;
     }
 
-    public void WriteHeader(UInt128 name) => RandomAccess.Write(handle, HeaderOf(name, key!), 0);
+    public void WriteHeader(UInt128 name)
+    {
+        using var write = DiskWrites.OfProcess.Begin();
+        RandomAccess.Write(handle, HeaderOf(name, key!), 0);
+    }
 
     public ValueTask WriteAsync(ReadOnlyMemory<byte> data, long offset, CancellationToken cancellation) =>
         _cipher?.WriteAsync(handle, data, offset, HeaderSize + offset, cancellation)

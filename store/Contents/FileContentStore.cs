@@ -52,6 +52,9 @@ public sealed class FileContentStore : IContentStore
         }
     }
 
+    /// <summary>Ends the wait for a new body when the disk stalls; null to wait however long.</summary>
+    public IDiskHealth? Disk { get; init; }
+
     /// <summary>Bytes of all bodies at this moment, whole and partial.</summary>
     public long UsedBytes => Interlocked.Read(ref _used);
 
@@ -90,8 +93,12 @@ public sealed class FileContentStore : IContentStore
     }
 
     /// <inheritdoc/>
-    public ContentWriter Create() => new FileContentWriter(
-        this, Path.Combine(_directory, Path.GetRandomFileName() + NewEnding), null, Bounds.ContentSizeMax, 0, isWhole: false);
+    public ContentWriter Create()
+    {
+        var path = Path.Combine(_directory, Path.GetRandomFileName() + NewEnding);
+        var writer = new FileContentWriter(this, path, null, Bounds.ContentSizeMax, 0, isWhole: false);
+        return Disk is null ? writer : new AbandonableWriter(writer, Disk);
+    }
 
     /// <inheritdoc/>
     public ContentWriter Resume(ContentHash hash, long size)

@@ -90,6 +90,8 @@ public enum ContentError
     WrongHash,
     /// <summary>The disk failed.</summary>
     Failed,
+    /// <summary>The disk completes no write.</summary>
+    Stalled,
 }
 
 /// <summary>A body could not be kept or read.</summary>

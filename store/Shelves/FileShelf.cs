@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Security.Cryptography;
-using Microsoft.Win32.SafeHandles;
 
 namespace Cheops.Store.Shelves;
 
@@ -17,7 +16,7 @@ public sealed class FileShelf(string directory) : IShelf
 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, Stack<long>> _freeByRoom = [];
-    private SafeFileHandle? _file;
+    private readonly WriteBehindFile _file = new(directory);
     private AesGcm? _cipher;
     private long _lastNumber;
     private long _end;
@@ -25,34 +24,23 @@ public sealed class FileShelf(string directory) : IShelf
     /// <summary>Bytes that the file takes.</summary>
     public long DiskBytes => Volatile.Read(ref _end);
 
+    /// <inheritdoc cref="WriteBehindFile.Idle"/>
+    public Task Idle => _file.Idle;
+
     /// <inheritdoc/>
     public ShelfPlace Put(ReadOnlySpan<byte> bytes)
     {
-        var (size, room) = (bytes.Length + TagSize, RoomFor(bytes.Length));
-        var stored = ArrayPool<byte>.Shared.Rent(size);
-        try
+        var (stored, room) = (new byte[bytes.Length + TagSize], RoomFor(bytes.Length));
+        lock (_gate)
         {
-            lock (_gate)
-            {
-                _file ??= LinuxFile.OpenUnlinked(directory, FileOptions.None);
-                _cipher ??= new(RandomNumberGenerator.GetBytes(32), TagSize);
-                var free = _freeByRoom.GetValueOrDefault(room) is { Count: > 0 } some ? some : null;
-                var place = new ShelfPlace(++_lastNumber, free?.Peek() ?? _end, bytes.Length);
-                _cipher.Encrypt(
-                    NonceOf(place, stackalloc byte[NonceSize]), bytes, stored.AsSpan(TagSize, bytes.Length), stored.AsSpan(0, TagSize));
-                RandomAccess.Write(_file, stored.AsSpan(0, size), place.Offset);
-                if (free is null) _end += room;
-                else free.Pop();
-                return place;
-            }
-        }
-        catch (UnauthorizedAccessException e)
-        {
-            throw new IOException(e.Message, e);
-        }
-        finally
-        {
-            ArrayPool<byte>.Shared.Return(stored);
+            _cipher ??= new(RandomNumberGenerator.GetBytes(32), TagSize);
+            var free = _freeByRoom.GetValueOrDefault(room) is { Count: > 0 } some ? some : null;
+            var place = new ShelfPlace(++_lastNumber, free?.Peek() ?? _end, bytes.Length);
+            _cipher.Encrypt(NonceOf(place, stackalloc byte[NonceSize]), bytes, stored.AsSpan(TagSize), stored.AsSpan(0, TagSize));
+            _file.Write(place.Offset, stored);
+            if (free is null) _end += room;
+            else free.Pop();
+            return place;
         }
     }
 
@@ -65,12 +53,7 @@ public sealed class FileShelf(string directory) : IShelf
         {
             lock (_gate)
             {
-                for (var done = 0; done < size;)
-                {
-                    var read = RandomAccess.Read(_file!, stored.AsSpan(done..size), place.Offset + done);
-                    done += read > 0 ? read : throw new IOException($"a file in {directory} is truncated");
-                }
-
+                _file.Read(place.Offset, stored.AsSpan(0, size));
                 _cipher!.Decrypt(
                     NonceOf(place, stackalloc byte[NonceSize]), stored.AsSpan(TagSize..size), stored.AsSpan(0, TagSize), bytes);
             }
@@ -103,7 +86,7 @@ public sealed class FileShelf(string directory) : IShelf
     {
         lock (_gate)
         {
-            _file?.Dispose();
+            _file.Dispose();
             _cipher?.Dispose();
         }
     }

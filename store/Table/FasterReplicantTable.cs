@@ -124,6 +124,9 @@ public sealed class FasterReplicantTable : IReplicantTable
         set => _opened.Files.DamageFound = value;
     }
 
+    /// <summary>Returns whether the table has failed or is full, without waiting for the disk.</summary>
+    public DiskState CheckDisk() => _closed ? DiskState.Working : _writer.DiskState;
+
     /// <inheritdoc/>
     public long Count => _writer.Count;
 

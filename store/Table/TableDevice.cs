@@ -10,6 +10,7 @@ namespace Cheops.Store.Table;
 internal sealed class TableDevice : StorageDeviceBase
 {
     private readonly CheckedSegmentFiles _files;
+    private List<(int Segment, long Offset, byte[] Bytes)>? _deferred;
     private int _readFailures;
 
     /// <param name="files">The table's segments.</param>
@@ -36,17 +37,37 @@ internal sealed class TableDevice : StorageDeviceBase
         IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite, DeviceIOCompletionCallback callback,
         object context)
     {
+        var bytes = new ReadOnlySpan<byte>((void*)sourceAddress, (int)numBytesToWrite);
+        if (_deferred is null) Write(segmentId, (long)destinationAddress, bytes);
+        else _deferred.Add((segmentId, (long)destinationAddress, bytes.ToArray()));
+        callback(0, numBytesToWrite, context);
+    }
+
+    /// <summary>Writes what an action asks for only after it has ended. FASTER must drop no page meanwhile.</summary>
+    public void WriteAfter(Action flush)
+    {
+        var deferred = _deferred = [];
         try
         {
-            if (WriteFailure is null)
-                _files.Write(segmentId, (long)destinationAddress, new ReadOnlySpan<byte>((void*)sourceAddress, (int)numBytesToWrite));
+            flush();
+        }
+        finally
+        {
+            _deferred = null;
+            foreach (var (segment, offset, bytes) in deferred) Write(segment, offset, bytes);
+        }
+    }
+
+    private void Write(int segment, long offset, ReadOnlySpan<byte> bytes)
+    {
+        try
+        {
+            if (WriteFailure is null) _files.Write(segment, offset, bytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
         {
             WriteFailure = e;
         }
-
-        callback(0, numBytesToWrite, context);
     }
 
     public override unsafe void ReadAsync(

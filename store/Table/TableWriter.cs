@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cheops.Proto;
 using Cheops.Store.Log.Segments;
 using FASTER.core;
 
@@ -22,13 +23,18 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
     // The segment of the tail is looked at again: it is missing when the disk was full at the start.
     private long _reservedUntil = opened.Checkpoints.Latest.Until & -options.SegmentSize;
     private long _count = opened.Checkpoints.Latest.Count;
-    private string? _failure;
+    private volatile string? _failure;
+    private volatile bool _isFull;
 
     /// <summary>What readers pass. The writer's own reads need not, since nothing changes beside them.</summary>
     public TableGate Readers { get; } = new();
 
     /// <summary>Keys that are there.</summary>
     public long Count => Volatile.Read(ref _count);
+
+    /// <summary>Whether the writing has ended for good, or the last change has found no room.</summary>
+    public DiskState DiskState =>
+        _failure is not null || opened.Device.WriteFailure is not null ? DiskState.Failed : _isFull ? DiskState.Full : DiskState.Working;
 
     /// <summary>Writes a value.</summary>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
@@ -62,7 +68,12 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         lock (_gate)
         {
             ThrowIfFailed();
-            using (Readers.Change()) _store.Log.Flush(wait: true);
+
+            // Readers are on the thread of all sockets, and must not wait for a disk that hangs. The pages stay in memory for them.
+            opened.Device.WriteAfter(() =>
+            {
+                using (Readers.Change()) _store.Log.Flush(wait: true);
+            });
             ThrowIfFailed();
             return _now with
             {
@@ -127,7 +138,17 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
     private TableReading Prepare(ReadOnlySpan<byte> key, ulong hash)
     {
         ThrowIfFailed();
-        Reserve(_store.Log.TailAddress + options.SegmentSize + (4 * options.PageSize));
+        try
+        {
+            Reserve(_store.Log.TailAddress + options.SegmentSize + (4 * options.PageSize));
+            _isFull = false;
+        }
+        catch (TableException e) when (e.Error == TableError.Full)
+        {
+            _isFull = true;
+            throw;
+        }
+
         _session.Reading.Clear();
         if (!opened.Keys.MayHold(hash)) return _session.Reading;
         var failures = opened.Device.ReadFailures;

@@ -35,6 +35,21 @@ tests:
               description: "Free some space on that file system."
       - {alertname: CheopsDiskFull, eval_time: 10m}
 
+  - name: CheopsDiskUnwritable
+    interval: 1m
+    input_series:
+      - {series: 'cheops_disk_unwritable{cheops_member="Site2",state="stalled",instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsDiskUnwritable, eval_time: 1m}
+      - alertname: CheopsDiskUnwritable
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cheops_member: Site2, state: stalled, instance: "a:7070"}
+            exp_annotations:
+              summary: "The disk of Site2 takes no writes (stalled)"
+              description: "Check the disk at that site. Free some space on a full one, and restart the agent after a failed one is repaired."
+      - {alertname: CheopsDiskUnwritable, eval_time: 10m}
+
   - name: CheopsCertificateExpired
     interval: 1m
     input_series:

@@ -75,6 +75,9 @@ internal sealed class SiteInfo
     [JsonRequired]
     public Dictionary<string, string> Services { get; set; } = [];
 
+    /// <summary><c>full</c>, <c>stalled</c> or <c>failed</c>. Left out while its disk works.</summary>
+    public string? Disk { get; set; }
+
     /// <summary>The reason for each service that does not respond.</summary>
     public Dictionary<string, string>? NotAnswering { get; set; }
 

@@ -15,7 +15,7 @@ interface Checks { checked: number; unchecked: number; advice?: string }
 interface Site {
   name: string; self: boolean; state: string; services: Record<string, string>;
   through?: string; reason?: string; heardSecondsAgo?: number | null; roundTripMs?: number; agentVersion?: string;
-  notAnswering?: Record<string, string>; sentBytes?: number; receivedBytes?: number; drops?: number;
+  disk?: string; notAnswering?: Record<string, string>; sentBytes?: number; receivedBytes?: number; drops?: number;
   roundTripsMs?: Record<string, number>; unreachable?: string[];
 }
 

@@ -12,6 +12,9 @@ internal sealed class Metronome(TimeSpan beat, string name) : TimeProvider
     private readonly long _started = System.GetTimestamp();
     private Thread? _thread;
 
+    // The callback that the thread is in, and the one that it was in at the last look.
+    private Task? _running, _runningBefore;
+
     // The beat until which the thread sleeps; 0 while it is awake.
     private long _awaitedBeat;
 
@@ -25,25 +28,45 @@ internal sealed class Metronome(TimeSpan beat, string name) : TimeProvider
         return timer;
     }
 
+    /// <summary>Goes on in a new thread if a callback has been running since the last call. Its timer rests until it returns.</summary>
+    public void LeaveBlockedThread()
+    {
+        lock (_armed)
+        {
+            if (_running is { IsCompleted: false } && _running == _runningBefore) StartThread();
+            _runningBefore = _running;
+        }
+    }
+
+    private void StartThread()
+    {
+        _running = null;
+        (_thread = new Thread(Run) { IsBackground = true, Name = name }).UnsafeStart();
+    }
+
     private void Arm(CoarseTimer timer, TimeSpan due)
     {
         (timer.Due, timer.Beat) = (due, Math.Max((long)Math.Round(due / beat), (long)(Now / beat) + 1));
         _armed.Add(timer);
         if (timer.Beat < _awaitedBeat) Monitor.Pulse(_armed);
-        if (_thread is null) (_thread = new Thread(Run) { IsBackground = true, Name = name }).UnsafeStart();
+        if (_thread is null) StartThread();
     }
 
     private void Run()
     {
-        while (true) RunNext();
+        while (RunNext())
+        {
+            // Until another thread has taken over.
+        }
     }
 
     // Apart from the loop, whose frame would keep the last timer alive while it waits.
-    private void RunNext()
+    private bool RunNext()
     {
         CoarseTimer? timer;
         lock (_armed)
         {
+            if (_thread != Thread.CurrentThread) return false;
             while ((timer = _armed.MinBy(static one => one.Beat)) is null || timer.Beat * beat > Now)
             {
                 _awaitedBeat = timer?.Beat ?? long.MaxValue;
@@ -56,11 +79,19 @@ internal sealed class Metronome(TimeSpan beat, string name) : TimeProvider
 
             // Periods that have passed meanwhile are not made up for.
             if (timer.Period > TimeSpan.Zero) Arm(timer, timer.Due + timer.Period > Now ? timer.Due + timer.Period : Now + timer.Period);
+            if (timer.Running is { Task.IsCompleted: false })
+            {
+                if (timer.Period <= TimeSpan.Zero) Arm(timer, Now);
+                return true;
+            }
+
             timer.Running = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _running = timer.Running.Task;
         }
 
         timer.Callback();
         timer.Running.SetResult();
+        return true;
     }
 
     private sealed class CoarseTimer(Metronome metronome, Action callback) : ITimer

@@ -43,7 +43,7 @@ internal sealed class OwnStatus(MeshOptions options)
     {
         var (data, peers) = (_data, sites.Where(static site => site is { IsSelf: false, IsOccasional: false }));
         ImmutableArray<string> unlinked =
-            [.. peers.Where(static site => site.State == SiteState.Down || site.Through.Length > 0).Select(static site => site.Name)];
+            [.. peers.Where(static site => site.State == SiteState.Down || site.Through.Length > 0).Select(NameOf)];
         return new()
         {
             Draining = _isDraining,
@@ -56,7 +56,7 @@ internal sealed class OwnStatus(MeshOptions options)
             HeartbeatMs = (int)options.Heartbeat.TotalMilliseconds,
             HeartbeatMaxMs = (int)options.HeartbeatMax.TotalMilliseconds,
             Away = unlinked,
-            Unlinked = _tellsUnlinked ? unlinked : [],
+            Unlinked = _tellsUnlinked ? [.. unlinked.Union(peers.Where(static site => site.Disk != DiskState.Working).Select(NameOf))] : [],
             Disk = _disk,
             Services = _services,
             Troubles = _troubles,
@@ -65,6 +65,8 @@ internal sealed class OwnStatus(MeshOptions options)
                 .ToImmutableDictionary(static site => site.Name, static site => (long)site.RoundTrip!.Value.TotalMicroseconds),
         };
     }
+
+    private static string NameOf(SiteStatus site) => site.Name;
 
     /// <summary>This site's entry in its list of sites.</summary>
     /// <param name="twin">What a person should know of another agent with this site's name; null for none.</param>

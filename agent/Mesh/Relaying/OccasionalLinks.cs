@@ -130,6 +130,9 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
         State = away.Length > 0 ? SiteState.Down : known.Site.Told.State,
         Reason = away.Length > 0 ? away : known.Site.Told.Reason,
         Through = "",
+
+        // Nothing would tell that its disk works again, and nobody would make a link to find out.
+        Disk = DiskState.Working,
         Services = known.Site.Told.Services.IsEmpty ? known.Status.Services : known.Site.Told.Services,
         HeardAt = known.Status.HeardAt > known.Site.Told.HeardAt ? known.Status.HeardAt : known.Site.Told.HeardAt ?? known.Status.HeardAt,
         IsOccasional = true,

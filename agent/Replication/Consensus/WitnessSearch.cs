@@ -62,7 +62,7 @@ internal sealed class WitnessSearch
         return
         [
             .. from site in mesh.Sites.WitnessesFor(founding.Sites)
-               where site.State == SiteState.Up && shared.EntryVersionOf(site.Name) >= version
+               where site.IsUpAndWritable && shared.EntryVersionOf(site.Name) >= version
                where mesh.MayWitness(site.Name, founding.Sites)
                where !removed.Contains(site.Name) || _departed.Contains((founding.Id, site.Name))
                select site.Name,

@@ -34,7 +34,9 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
 
     public bool AppliesTo(WriteContext write) => write.Source == SiteSource.Only;
 
-    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(_context.UnlessDiskStallsAsync(() => MakeAsync(write)));
+
+    private async Task<WriteOutcome?> MakeAsync(WriteContext write)
     {
         var (site, record) = (_context.Site, write.Replicant!);
         var form = await parts.Documents.FormOfAsync(write.Operation, [site]);

@@ -18,7 +18,8 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         var operation = write.Operation with { Options = new() { Spools = write.Spools } };
         try
         {
-            var made = records.Site.Find(named.Name) is { } fleet ? await MakeAsync(fleet, operation) : await FoundAsync(named, operation);
+            var made = await context.UnlessDiskStallsAsync(
+                () => records.Site.Find(named.Name) is { } fleet ? MakeAsync(fleet, operation) : FoundAsync(named, operation));
             return Conclude(write, named.Name, made);
         }
         catch (FleetException e)

@@ -152,6 +152,7 @@ internal sealed class MergeGroup : ISiteGroup
     {
         if (Roster.IsOut(site)) Roster.Retell(site);
         if (Partners.WhyRefused(site, transfer) is { } refusal) throw new IOException(refusal);
+        if (_parts.Context.Disk.State == DiskState.Stalled) throw new IOException($"the disk of {_parts.Site} is stalled");
         if (Store.Problem is not null) await Store.SyncAsync();
 
         var seen = VersionVector.Empty;

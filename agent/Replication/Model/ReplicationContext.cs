@@ -11,6 +11,7 @@ using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Store;
 using Cheops.Store.Log;
 
 namespace Cheops.Agent.Replication.Model;
@@ -52,6 +53,8 @@ internal sealed class ReplicationContext
     public RefusedUsers RefusedUsers => LazyInitializer.EnsureInitialized(ref field, () => new(this));
 
     public Transfers Transfers { get; init; } = new();
+
+    public IDiskHealth Disk { get; init; } = IDiskHealth.Unwatched;
 
     /// <summary>Cancelled when the agent shuts down.</summary>
     public CancellationToken Closing { get; init; }
@@ -110,6 +113,19 @@ internal sealed class ReplicationContext
             _ => error.GetType().Name,
         };
         if (told is not null && !Closing.IsCancellationRequested) Events.Publish(new ChangeInterrupted(key, operation, told));
+    }
+
+    /// <summary>Runs work that may block on the disk. If that stalls, the work is left to finish by itself.</summary>
+    /// <exception cref="OperationCanceledException">The disk has stalled.</exception>
+    public Task<T> UnlessDiskStallsAsync<T>(Func<Task<T>> work)
+    {
+        return RunAsync().WaitAsync(Disk.Stalled);
+
+        async Task<T> RunAsync()
+        {
+            await Scheduling.Yield();
+            return await work();
+        }
     }
 
     public DeadlineScope DeadlineIn(int ms, CancellationToken cancellation = default) => new(ms, Time, cancellation);

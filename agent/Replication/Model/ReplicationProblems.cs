@@ -253,6 +253,26 @@ internal static class ReplicationProblems
     public static Problem ReferencesNotRead() => NotReplicable(
         $"the body has more than {Bounds.VerbatimSizeMax} bytes, too many to read its references");
 
+    /// <summary>The disk here hangs, and nothing of the write was recorded or sent.</summary>
+    public static Problem DiskStalled(string site) => new()
+    {
+        Kind = "disk-stalled",
+        Title = "The agent's disk is stalled",
+        Status = 503,
+        Detail = $"the disk of {site} completes no write, so the change was not made. Send it to another site, or retry later",
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+    };
+
+    /// <summary>The disk here began to hang while a write was under way.</summary>
+    public static Problem StalledDuring(string site, OperationId operation) => DiskStalled(site) with
+    {
+        Detail = $"the disk of {site} completes no write. The change may have been made, or be made once that disk works again. "
+            + "Read the resource before you retry",
+        RetrySafe = false,
+        Members = [("operation", operation.ToString())],
+    };
+
     public static Problem BodyNotStored(ContentException error) => new()
     {
         Kind = "body-not-kept",

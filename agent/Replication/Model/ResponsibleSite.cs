@@ -8,11 +8,12 @@ namespace Cheops.Agent.Replication.Model;
 internal static class ResponsibleSite
 {
     /// <summary>Sampling and repairs need a replica to read from: the first site that is up and has one.</summary>
-    public static string? ForReplicant(ImmutableArray<SiteStatus> mesh, ReplicantRecord record) => mesh.FirstThere(record.LocalIds.Keys);
+    public static string? ForReplicant(ImmutableArray<SiteStatus> mesh, ReplicantRecord record) =>
+        mesh.WithWorkingDisk().FirstThere(record.LocalIds.Keys) ?? mesh.FirstThere(record.LocalIds.Keys);
 
     /// <summary>A refused request is retried by its origin where that can: no other site can prove where the user has entered.</summary>
     public static string? ForRetry(ImmutableArray<SiteStatus> mesh, ReplicantRecord record, string origin) =>
-        mesh.FirstThere(record.LocalIds.Keys.Where(site => site == origin)) ?? ForReplicant(mesh, record);
+        mesh.WithWorkingDisk().FirstThere(record.LocalIds.Keys.Where(site => site == origin)) ?? ForReplicant(mesh, record);
 
     /// <summary>
     /// A new division is the coordinator's, so that of two parts of a cut only the one with the majority divides. A coordinator without
@@ -34,5 +35,5 @@ internal static class ResponsibleSite
     /// <summary>A move is completed by the site where it was requested, else by the first candidate that is up.</summary>
     public static string? ForMove(ImmutableArray<SiteStatus> mesh, string self, string origin, IEnumerable<string> candidates) => candidates
         .OrderBy(site => site == origin ? 0 : 1)
-        .FirstOrDefault(site => site == self || mesh.Any(other => other.Name == site && other.State is SiteState.Up));
+        .FirstOrDefault(site => site == self || mesh.Any(other => other.Name == site && other.IsUpAndWritable));
 }

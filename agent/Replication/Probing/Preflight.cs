@@ -130,7 +130,7 @@ internal sealed class Preflight(
     }
 
     private IEnumerable<SiteStatus> Askable(Operation operation, ImmutableArray<string> sites) => context.Mesh.Sites.Where(site =>
-        site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name)
+        site is { IsSelf: false, IsUpAndWritable: true } && sites.Contains(site.Name)
         && !site.Troubles.ContainsKey(operation.Replicant.Service)
         && context.Mesh.WhyNotAmong(operation.Replicant.Service, site.Name, [context.Site]) is null);
 

@@ -55,7 +55,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
     {
         // A deletion can be skipped for a site that is down.
         var hasRuns = AwaitedRun.Of(operation, site).Count > 0;
-        var mayWait = operation.Kind == OperationKind.Delete && (site == _site || context.Mesh.Sites.Named(site)?.State == SiteState.Up);
+        var mayWait = operation.Kind == OperationKind.Delete && (site == _site || context.Mesh.Sites.Named(site)?.IsUpAndWritable == true);
         if (operation.Decision != Decision.Accepted || !(hasRuns || mayWait)) return null;
         try
         {

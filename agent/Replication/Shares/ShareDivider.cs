@@ -41,7 +41,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
                 502, $"the weights are recorded, but {lacking} has not applied its share yet. Run 'cheops operations' there to see why");
 
         string? Lacking(OperationView now, SiteStep step) =>
-            context.Mesh.Sites.FirstOrDefault(site => site.State == SiteState.Up && now.Sites.Contains(site.Name)
+            context.Mesh.Sites.FirstOrDefault(site => site.IsUpAndWritable && now.Sites.Contains(site.Name)
                 && now.StepAt(site.Name) == step)?.Name;
     }
 

@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Status;
@@ -28,8 +29,12 @@ internal sealed class ReplicationStatus(
         [.. administration.DescribeGroups().OrderBy(group => string.Join('&', group.Sites), StringComparer.Ordinal)];
 
     /// <summary>The records of one service, or of all with an empty name, in the index's order.</summary>
+    /// <exception cref="IOException">The disk is stalled. A scan of the table writes to it first.</exception>
     public Listing<ReplicantRecord> Records(string service, int limit)
     {
+        if (mesh.Sites.Named(site)?.Disk == DiskState.Stalled)
+            throw new IOException($"the disk of {site} is stalled, so its replicants cannot be listed. Ask another site");
+
         var records = new List<ReplicantRecord>();
         index.Visit(record =>
         {

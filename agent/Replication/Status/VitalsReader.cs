@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Status;
@@ -83,6 +84,9 @@ internal sealed class VitalsReader(
 
         _examples = examples;
         if (wanted.Count == 0 || context.Time.GetElapsedTime(_scannedAt).TotalMilliseconds < _scanKeptMs) return;
+
+        // A scan writes first, and the status must not wait for that.
+        if (context.Disk.State == DiskState.Stalled) return;
         var count = 0;
         index.Visit(record =>
         {

@@ -21,6 +21,13 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
     /// <exception cref="GroupException">There is no majority, or it has taken too long.</exception>
     public async Task<ReplicaHold> HoldAsync(ReplicantKey key, ImmutableArray<string> sites)
     {
+        // A site that cannot append to its log would never pass the barrier.
+        if (context.Disk.State is not DiskState.Working and var disk
+            && context.Mesh.Sites.Any(site => site is { IsSelf: false, IsUpAndWritable: true } && sites.Contains(site.Name)))
+        {
+            return new() { WhyUnfit = $"the disk of {context.Site} {disk.Predicate()}" };
+        }
+
         using var deadline = context.GroupDeadlineIn(StrongReadWaitMaxMs, context.Closing);
         try
         {
@@ -59,7 +66,7 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
     public List<string> Others(ReplicantKey key, ImmutableArray<string> sites)
     {
         var (group, others) = (protocol.Find(GroupId.Of(sites.AsSpan())), new List<string>());
-        foreach (var site in context.Mesh.Sites.NearestFirst())
+        foreach (var site in context.Mesh.Sites.NearestFirst().OrderBy(static site => !site.IsUpAndWritable))
         {
             if (site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name) && group?.WhyUnfit(key, site.Name) is null)
                 others.Add(site.Name);

@@ -8,6 +8,7 @@ namespace Cheops.Agent.Replication.Writes;
 /// <c>AdmitSites</c>, but at one of a planned write's own sites only in <c>AdmitAsMember</c>, after dry runs and controllers' writes have
 /// left. An unmet need refuses the write of an item before its adoption (<c>AwaitNeedsOfItem</c>), and any other after the preflight
 /// (<c>AwaitNeedsOfOthers</c>). <c>RefuseIssuedToken</c> is listed twice, so that a planned write is refused before its body is read.
+/// <c>RefuseOnStalledDisk</c> stands before the first record of each kind of write.
 /// </remarks>
 internal static class CommonPhases
 {
@@ -36,7 +37,8 @@ internal static class CommonPhases
         // The same for a write with 'only'.
         .With(
             Phase.RouteOnly,
-            steps.RouteOnly)
+            steps.RouteOnly,
+            steps.RefuseOnStalledDisk)
 
         // The same for a dry run that is tried at each site.
         .With(
@@ -78,6 +80,7 @@ internal static class CommonPhases
         // Is there room, and will each site have the bytes? Verbatim resources end here: they are never adopted, filtered or repaired.
         .With(
             Phase.Content,
+            steps.RefuseOnStalledDisk,
             steps.RefuseOverload,
             steps.VerbatimWrites,
             steps.RefuseProbedContent,
@@ -86,6 +89,7 @@ internal static class CommonPhases
         // Fixes the sites and the operator until the decision. A collection's replicants each enter by a write of their own.
         .With(
             Phase.Enter,
+            steps.RefuseOnStalledDisk,
             steps.AwaitHandover,
             steps.DeleteCollection)
 

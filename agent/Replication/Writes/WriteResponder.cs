@@ -214,10 +214,13 @@ internal sealed class WriteResponder(
     private Problem? ProblemOf(Exception error, WriteContext write) => error switch
     {
         HttpRefusalException refused => ReplicationProblems.BadBody(refused),
+        ContentException { Error: ContentError.Stalled } => ReplicationProblems.DiskStalled(_site),
         ContentException notStored => ReplicationProblems.BodyNotStored(notStored),
         ReplicantMovedException moved => RequestProblems.Refused(
             new PlanRefusal(PlanRefusalKind.OtherSites, moved.Message, 409), context.Mesh.Sites.Select(site => site.Name)),
         GroupException group => ReplicationProblems.NotReplicated(group, write.LastOperationId) with { Detail = Describe(group, write) },
+        OperationCanceledException when context.Disk.Stalled.IsCancellationRequested =>
+            ReplicationProblems.StalledDuring(_site, write.LastOperationId),
         OperationCanceledException =>
             ReplicationProblems.Undecided(write.LastOperationId, $"the change was not decided within {write.WaitMs / 1000} s", 504),
         IOException disk when DiskErrors.IsOfDisk(disk) => Problems.OfDisk(disk),

@@ -53,6 +53,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RefuseUnidentified RefuseUnidentified { get; } = new();
 
+    public RefuseOnStalledDisk RefuseOnStalledDisk { get; } = new(parts.Context);
+
     public RefuseOverload RefuseOverload { get; } = new(parts.Context);
 
     public RefuseDeclaredSize RefuseDeclaredSize { get; } = new();
@@ -140,7 +142,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public OrderWithOtherGroups OrderWithOtherGroups => parts.OtherGroups;
 
-    public Submit Submit => new(OperationCapture);
+    public Submit Submit => new(parts.Context, OperationCapture);
 
     public StopIfObjected StopIfObjected { get; } = new();
 

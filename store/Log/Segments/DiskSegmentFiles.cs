@@ -67,22 +67,8 @@ public sealed class DiskSegmentFiles : ISegmentFiles
     }
 
     /// <inheritdoc/>
-    public long Room => FreeBytes(withRootsReserve: false);
-
-    private long FreeBytes(bool withRootsReserve)
-    {
-        // Where the file system does not tell, whether there is room is found when a segment is made.
-        const long Unknown = long.MaxValue / 2;
-        try
-        {
-            var disk = new DriveInfo(_directory);
-            return disk.TotalSize == 0 ? Unknown : withRootsReserve ? disk.TotalFreeSpace : disk.AvailableFreeSpace;
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            return Unknown;
-        }
-    }
+    /// <remarks>Where the file system does not tell, whether there is room is found when a segment is made.</remarks>
+    public long Room => DiskRoom.FreeBytes(_directory, withRootsReserve: false);
 
     /// <inheritdoc/>
     public IReadOnlyList<int> List()
@@ -110,7 +96,7 @@ public sealed class DiskSegmentFiles : ISegmentFiles
         File.Delete(making);
 
         // An allocation that fails has taken all free blocks for a moment, so that other writers to the disk fail too.
-        if (FreeBytes(Environment.IsPrivilegedProcess) < _segmentSize) throw Full(null);
+        if (DiskRoom.FreeBytes(_directory, Environment.IsPrivilegedProcess) < _segmentSize) throw Full(null);
         try
         {
             using (var file = File.OpenHandle(making, FileMode.Create, FileAccess.Write, FileShare.None))

@@ -332,6 +332,7 @@ internal sealed partial class Site
                 SiteVersions = _world.Stores is null ? SiteKeys.InMemory() : _site._disk.SiteVersions,
                 TakeOverAfter = _world.Scenario.TakeOverAfterMs > 0 ? TimeSpan.FromMilliseconds(_world.Scenario.TakeOverAfterMs) : null,
                 Deadlines = _deadlines,
+                Disk = watch,
                 Time = Clock,
                 Random = bytes => _chance.NextBytes(bytes),
                 Protocol = parts => new RaftProtocol(

@@ -32,6 +32,12 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
 
     public bool IsCut { get; set => (field, world.Topology) = (value, world.Topology + 1); }
 
+    /// <summary>Whether its disk refuses every write.</summary>
+    public bool TakesNoWrite { get; set; }
+
+    /// <summary>Whether its heartbeats say so.</summary>
+    public bool IsKnownAsSick { get; set => (field, world.Topology) = (value, world.Topology + 1); }
+
     public bool IsOn => _agent is not null;
 
     public bool IsOnLine => IsOn && !IsCut;
@@ -163,7 +169,9 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
             Commands = new(fleets);
             Calls = new(fleets, Commands);
 
-            SmallFiles Files(string folder) => disk.GetValueOrDefault(folder) ?? (disk[folder] = new(null));
+            SmallFiles Files(string folder) => disk.GetValueOrDefault(folder) ?? (disk[folder] = new(null) { ToStored = Admit });
+
+            byte[] Admit(byte[] content) => site.TakesNoWrite ? throw new IOException("No space left on device") : content;
 
             void Note(string line)
             {
@@ -181,9 +189,11 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
         public FleetCalls Calls { get; }
 
         public IReadOnlyList<Neighbour> Neighbours =>
-            _site.Linked is var linked ? _site._neighbours ??= Array.ConvertAll(linked, one => new Neighbour(one.Name, one._digest)) : [];
+            _site.Linked is var linked ? _site._neighbours ??= NeighboursOf(linked) : [];
 
         public bool IsMetered => false;
+
+        public bool IsSick => _site.IsKnownAsSick;
 
         public string Site => _site.Name;
 
@@ -203,6 +213,10 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
         public IEnumerable<string> Dissenting => [];
 
         public Distrust Distrust => _site.Distrust;
+
+        private static Neighbour[] NeighboursOf(WorldSite[] linked) =>
+            [.. linked.OrderBy(one => one.IsKnownAsSick)
+                .Select(one => new Neighbour(one.Name, one._digest) { IsSick = one.IsKnownAsSick })];
 
         public IEnumerable<string> Between(string site) =>
             _site.Linked.Where(between => FleetWorld.AreLinked(between, _world.Sites[site])).Select(between => between.Name);

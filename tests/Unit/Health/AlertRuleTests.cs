@@ -36,6 +36,9 @@ public sealed class AlertRuleTests
     private static readonly Dictionary<string, (Vitals Vitals, string Summary)> Troubles = new()
     {
         ["CheopsDiskFull"] = (Well with { Disk = new("/data", 3 << 20, 1L << 30) }, "the disk of the data directory has 3 MiB free"),
+        ["CheopsDiskUnwritable"] = (
+            With(Up("Site2") with { Disk = Proto.DiskState.Stalled }),
+            "the disk of Site2 is stalled, so that site takes part in no change"),
         ["CheopsDiskLow"] = (
             Well with { Disk = new("/data", (256 << 20) - 1, 1L << 30) }, "the disk of the data directory has 255 MiB free"),
         ["CheopsCertificateExpired"] = (
@@ -181,6 +184,7 @@ public sealed class AlertRuleTests
     public async Task What_a_site_told_before_it_went_down_raises_no_alert()
     {
         var down = Up("Site2") with { State = SiteState.Down, ClockOffset = TimeSpan.FromDays(1), Troubles = Up("").Services };
+        down = down with { Disk = Proto.DiskState.Full };
         Assert.Equal("CheopsSiteDown", (string)Assert.Single((await StatusOf(With(down)))["alerts"]!.AsArray())!["name"]!);
     }
 

@@ -31,6 +31,27 @@ public sealed class MetronomeTests
     }
 
     [Fact]
+    public async Task Other_timers_go_on_without_a_callback_that_blocks()
+    {
+        using SemaphoreSlim entered = new(0), released = new(0);
+        await using var blocking = _metronome.CreateTimer(Block, null, Beat, Beat);
+        Assert.True(await entered.WaitAsync(Long));
+        _metronome.LeaveBlockedThread();
+        _metronome.LeaveBlockedThread();
+
+        await Task.Delay(10 * Beat, _metronome).WaitAsync(Long / 2);
+        Assert.Equal(0, entered.CurrentCount);
+        blocking.Change(Never, Never);
+        released.Release();
+
+        void Block(object? state)
+        {
+            entered.Release();
+            released.Wait(Long);
+        }
+    }
+
+    [Fact]
     public async Task An_earlier_timer_wakes_the_thread_and_a_stopped_one_does_not_fire()
     {
         var firings = 0;

@@ -95,6 +95,7 @@ public sealed class FrameTests
             AgentVersion = "1.2.3",
             Incarnation = "abc",
             Services = ImmutableDictionary<string, string>.Empty.Add("kube", "1.29").Add("glance", ""),
+            Disk = Proto.DiskState.Stalled,
             Troubles = ImmutableDictionary<string, string>.Empty.Add("glance", "refused").Add("kube", "\u001b[2J"),
             RoundTrips = ImmutableDictionary<string, long>.Empty.Add("Site3", 1500),
         };
@@ -106,6 +107,7 @@ public sealed class FrameTests
         Assert.Equal(1500, read.RoundTrips["Site3"]);
 
         // People at other sites read it in their terminals.
+        Assert.Equal(Proto.DiskState.Stalled, read.Disk);
         Assert.Equal(("refused", ""), (read.Troubles["glance"], read.Troubles["kube"]));
         Assert.True(read.HoldsReplicants);
         for (var length = 0; length < bytes.Length; length++) Assert.Null(HeartbeatStatus.Decode(bytes[..length]));

@@ -121,9 +121,10 @@ internal sealed class PeerSync(
     private bool IsWanted() => routes.To(site) is not { } route || IsUnheardSinceLoss || (route.IsKnown && _awaitedSince is { } since
         && context.Time.GetElapsedTime(since).TotalMilliseconds > context.TimeoutMs(MergeDetourWaitMs, 8));
 
+    // A full or failed disk refuses at once, and a transfer finds out that it works again.
     private SiteStatus? StatusIfReachable() =>
-        partners.WhyApart(site) is null
-            ? context.Mesh.Sites.FirstOrDefault(known => known.Name == site && known.State == SiteState.Up)
+        partners.WhyApart(site) is null && context.Mesh.Sites.Named(site) is { State: SiteState.Up, Disk: not DiskState.Stalled } known
+            ? known
             : null;
 
     private async Task RunAsync()

@@ -10,8 +10,9 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 /// The group's lock guards it.
 /// A change is passed on at once. Progress goes at once towards the sites whose changes it answers. All others get it when a heartbeat has
 /// passed without more, after four at most. Where no known way leads to a site, the best of a site and its neighbours opens a link. The
-/// tree goes around a neighbour that refuses transfers. If no fact of a site comes within 30 s of a change, the change's own site sends to
-/// it directly, since a neighbour may have failed to pass it on. With an agent of 0.2.0 in the group, all send to all.
+/// tree goes around a neighbour that refuses transfers, or whose disk is sick. If no fact of a site comes within 30 s of a change, the
+/// change's own site sends to it directly, since a neighbour may have failed to pass it on.
+/// With an agent of 0.2.0 in the group, all send to all.
 /// </remarks>
 /// <param name="context">The site.</param>
 /// <param name="store">The group.</param>
@@ -55,7 +56,9 @@ internal sealed class SyncRoutes(ReplicationContext context, RecordStore store, 
 
         if (IsTree) context.Mesh.TellUnlinked();
         SiteStatus[] others =
-            [.. context.Mesh.Sites.Where(site => !site.IsSelf && store.Remaining.Contains(site.Name) && !fails(site.Name))];
+        [
+            .. context.Mesh.Sites.WithWorkingDisk().Where(site => !site.IsSelf && store.Remaining.Contains(site.Name) && !fails(site.Name)),
+        ];
         var neighbours = others.Where(static site => site is { IsOccasional: false, State: SiteState.Up, Through.Length: 0 })
             .ToDictionary(static site => site.Name, StringComparer.Ordinal);
         var ranked = Ranked(others.Select(static site => site.Name).Append(store.Site));

@@ -19,7 +19,7 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
         var waitMs = write.Operation.Body.Length > Bounds.SmallWriteSizeMax && context.IsAnyFar(write.Sites)
             ? Bounds.OperationWaitMaxMs + Bounds.LinkAllowanceMaxMs
             : context.TimeoutMs(Bounds.OperationWaitMaxMs, LinkDelays.GroupRoundTrips, write.Sites);
-        write.StartDeadline(context.DeadlineIn(waitMs), waitMs);
+        write.StartDeadline(context.DeadlineIn(waitMs, context.Disk.Stalled), waitMs);
         write.Group = write.Replicant is not { } record ? await write.Policy.Protocol.OpenAsync(write.Sites, write.Cancellation)
             : groups.Find(record.Group) is { IsReady: true } group ? group
             : throw new GroupException(

@@ -1,4 +1,3 @@
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 
@@ -19,12 +18,12 @@ internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
         return null;
     }
 
-    /// <summary>Waits for each site that is up, whose service responds, and that is not held up by an earlier operation.</summary>
+    /// <summary>Waits for each site that is up, whose disk and service work, and that is not held up by an earlier operation.</summary>
     public async Task<OperationView> WaitAsync(WriteContext write, OperationView operation)
     {
         if (operation.IsFinished || operation.Decision is null || write.Policy.ReplicaWaitMs is not { } policyMs) return operation;
         var awaited = context.Mesh.Sites
-            .Where(site => site.State == SiteState.Up && !site.Troubles.ContainsKey(operation.Key.Service))
+            .Where(site => site.IsUpAndWritable && !site.Troubles.ContainsKey(operation.Key.Service))
             .Select(site => site.Name)
             .ToHashSet();
 

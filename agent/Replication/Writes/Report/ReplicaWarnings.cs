@@ -113,6 +113,9 @@ internal static class ReplicaWarnings
             return $"not applied yet: {name} is down{since} and gets the change when it is up";
         }
 
+        if (site.Disk != DiskState.Working)
+            return $"not applied yet: the disk of {name} {site.Disk.Predicate()}. The site gets the change when its disk works again";
+
         if (site.Troubles.TryGetValue(operation.Key.Service, out var trouble))
             return $"not applied yet: {operation.Key.Service} does not respond ({trouble})";
 

@@ -30,7 +30,7 @@ internal sealed class ContainerRouting(ReplicationContext context) : IWriteStep
             return new WriteOutcome.Forward(site);
         }
 
-        return context.Mesh.Sites.NearestFirst().FirstOrDefault(other =>
+        return context.Mesh.Sites.NearestFirst().OrderBy(static other => !other.IsUpAndWritable).FirstOrDefault(other =>
             other.State == SiteState.Up && record.LocalIds.ContainsKey(other.Name) && !record.OutlivesDeletionAt(other.Name)) is { } decider
             ? new WriteOutcome.Forward(decider.Name)
             : ReplicationProblems.NoReplicaHere($"all sites with a replica of {record.Key.MetaId} are down. {reason}");

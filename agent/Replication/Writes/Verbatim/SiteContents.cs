@@ -59,7 +59,7 @@ internal sealed class SiteContents(ReplicationContext context, SiteClient siteCl
 
     /// <summary>Whether another site is linked, and its service responds.</summary>
     public bool IsUp(string site, string service) =>
-        context.Mesh.Sites.Any(known => known.Name == site && known.State == SiteState.Up && !known.Troubles.ContainsKey(service));
+        context.Mesh.Sites.Any(known => known.Name == site && known.IsUpAndWritable && !known.Troubles.ContainsKey(service));
 
     /// <summary>The accepted PUT by which a site is going to get a resource; null for none.</summary>
     public static OperationView? UnderWayTo(string site, ISiteGroup? group, ReplicantKey key) =>

@@ -67,10 +67,11 @@ public sealed class FileShelfTests : ShelfContract, IDisposable
     }
 
     [Fact]
-    public void The_file_has_no_name_and_shows_nothing()
+    public async Task The_file_has_no_name_and_shows_nothing()
     {
-        using var shelf = Make();
+        using var shelf = new FileShelf(_directory.FullName);
         shelf.Put(Secret);
+        await shelf.Idle;
 
         Assert.Empty(_directory.GetFileSystemInfos());
         using var file = OpenFile();
@@ -82,15 +83,34 @@ public sealed class FileShelfTests : ShelfContract, IDisposable
     [Theory]
     [InlineData(0, "is truncated")]
     [InlineData(256, "is damaged")]
-    public void Bytes_that_the_disk_has_lost_are_an_error(int zeros, string error)
+    public async Task Bytes_that_the_disk_has_lost_are_an_error(int zeros, string error)
     {
-        using var shelf = Make();
+        using var shelf = new FileShelf(_directory.FullName);
         var place = shelf.Put(Secret);
+        await shelf.Idle;
         using var file = OpenFile();
         RandomAccess.SetLength(file, 0);
         RandomAccess.SetLength(file, zeros);
 
         Assert.Contains(error, Assert.Throws<IOException>(() => shelf.Read(place)).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Bytes_that_the_disk_refuses_stay_readable_and_are_written_later()
+    {
+        var directory = Path.Combine(_directory.FullName, "taken");
+        await File.WriteAllTextAsync(directory, "");
+        using var shelf = new FileShelf(directory);
+        var place = shelf.Put(Secret);
+        await shelf.Idle;
+        Assert.Equal(Secret, shelf.Read(place));
+
+        File.Delete(directory);
+        Assert.Throws<IOException>(() => shelf.Put(Secret));
+        await shelf.Idle;
+        Assert.Equal(Secret, shelf.Read(place));
+        Assert.Equal(Secret, shelf.Read(shelf.Put(Secret)));
+        await shelf.Idle;
     }
 
     protected override IShelf Make() => new FileShelf(_directory.FullName);
