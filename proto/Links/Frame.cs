@@ -66,6 +66,9 @@ public readonly record struct Frame
     /// <summary>The minor version that has added bundles, parts, and acknowledgements on the control lane.</summary>
     public const byte PacingMinor = 1;
 
+    /// <summary>The minor version that responds to a proof of the bulk lane with its own.</summary>
+    public const byte ProofMinor = 2;
+
     /// <summary>Bytes of this version's header.</summary>
     public const int HeaderSize = 48;
 

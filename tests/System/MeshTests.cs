@@ -5,7 +5,7 @@ namespace Cheops.Tests.System;
 
 /// <summary>
 /// Two sites on two hosts (network namespaces, root needed), linked by nats leaf nodes with mutual TLS:
-/// a narrow line, and an agent that is killed.
+/// silent cuts, a narrow line, and an agent that is killed.
 /// </summary>
 [Trait("Needs", "root")]
 [Trait("Covers", "links")]
@@ -99,6 +99,22 @@ public sealed class MeshTests : IAsyncLifetime
         var ran = await _network.RunAsync(
             1, "curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "--max-time", "120", "-H", "Scope: Site2", url);
         return ran.ExitCode == 0 && int.TryParse(ran.Output, out var status) ? status : 0;
+    }
+
+    [Fact]
+    public async Task A_silent_cut_is_noticed_at_both_ends_refused_at_once_and_healed()
+    {
+        Assert.Equal(200, await GetAsync(100_000));
+        for (var round = 0; round < 2; round++)
+        {
+            await _network.SetLinkAsync(1, up: false);
+            await UntilAsync("after the cut", "down");
+            Assert.Equal(503, await GetAsync(10));
+            await _network.SetLinkAsync(1, up: true);
+            await UntilAsync("after the heal", "up");
+            var status = await GetAsync(1_000_000);
+            Assert.True(status == 200, $"{status}\n{_agents[0].Log}{_agents[1].Log}");
+        }
     }
 
     [Fact]

@@ -326,7 +326,7 @@ internal sealed class LinkSession
         var isHeartbeat = frame.Kind == FrameKind.Heartbeat;
         var stamped = frame with
         {
-            Minor = Frame.PacingMinor,
+            Minor = Frame.ProofMinor,
             Epoch = _epoch,
             FromSession = _session,
             ToSession = isHeartbeat ? frame.ToSession : _liveness.PeerSession,
@@ -456,6 +456,7 @@ internal sealed class LinkSession
         {
             _streams.RenewPeer();
             PeerPaces = heartbeat.Minor >= Frame.PacingMinor;
+            BulkProof.IsMutual = heartbeat.Minor >= Frame.ProofMinor;
             BeginEpoch((ushort)(heartbeat.Epoch + 1), "its agent has restarted");
         }
         else if (change == LivenessChange.WentDown)
@@ -498,7 +499,7 @@ internal sealed class LinkSession
                 var now = NowUs;
                 received = frame.Sequence;
                 _liveness.OnFrame(frame.SentAtMs, now);
-                if (lane == LinkLane.Bulk) _bulkReceived += payload.Length;
+                if (lane == LinkLane.Bulk) NoteBulk(frame, payload.Length, now);
                 if (lane == LinkLane.Bulk || (frame.Flags & FrameFlags.Acknowledge) != 0) Acknowledge(lane, now);
                 var lateMs = _liveness.LatenessMs(frame.SentAtMs, now);
                 NoteBacklog(frame, lateMs, now);
@@ -517,6 +518,12 @@ internal sealed class LinkSession
         if (opened is { } open) _owner.OnStream(this, open.Head, new BufferedChannel(open.Stream));
     }
 
+    private void NoteBulk(in Frame frame, int size, long now)
+    {
+        _bulkReceived += size;
+        if (frame.Sequence == 1) BulkProof.OnFirstFrame(frame.Kind == FrameKind.Backlog && _sent[(int)LinkLane.Bulk] == 0, now);
+    }
+
     private void Acknowledge(LinkLane lane, long now)
     {
         // A peer that heard no acknowledgements would stop at the end of its window.
@@ -531,7 +538,7 @@ internal sealed class LinkSession
         if (frame.Kind is not (FrameKind.BulkAcknowledgement or FrameKind.ControlAcknowledgement)) return;
         var lane = frame.Kind == FrameKind.BulkAcknowledgement ? LinkLane.Bulk : LinkLane.Control;
         if (Queues.Window.OnAcknowledged(lane, frame.Offset, lateMs * 1000, now)) _liveness.OnProgress(now);
-        if (lane == LinkLane.Bulk) BulkProof.IsNeeded = false;
+        if (lane == LinkLane.Bulk) BulkProof.OnAcknowledged();
         Queues.Fill(now);
     }
 
