@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Diagnostics;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Progress;
@@ -12,10 +13,6 @@ using Cheops.Agent.Transport;
 namespace Cheops.Agent.Cli;
 
 /// <summary>Joins while no agent runs here: what lasts is written where the agent finds it.</summary>
-/// <remarks>
-/// Other sites know no sealing key of this site until its agent has run. Earlier changes of <c>&amp;</c>, <c>&amp;&amp;</c> and <c>%</c>
-/// reach it without credentials. Those of <c>&amp;~</c> get them late, but only from the site where they entered.
-/// </remarks>
 internal static class OfflineJoin
 {
     /// <summary>Joins.</summary>
@@ -36,8 +33,9 @@ internal static class OfflineJoin
             state = state with { GivenAddresses = GivenIn(addresses, state) };
             data.Keep(KeptMembership.FileName, state.Write());
 
-            // The sealing key is left to the agent, which may get it as a systemd credential.
-            var enter = await Joining.EnterAsync(state, GroupFacts.WithoutKey, line, context.Time, warn, cancellation, progress);
+            // Changes may be sealed for this site long before its agent starts.
+            var forGroups = GroupFacts.Of(SiteSecrets.PublicKeyOf(data), settings.Policy.UserServices);
+            var enter = await Joining.EnterAsync(state, forGroups, line, context.Time, warn, cancellation, progress);
             state = enter(state, settings.Policy);
             data.Keep(KeptMembership.FileName, state.Write());
             return state;

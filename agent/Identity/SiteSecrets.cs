@@ -15,6 +15,9 @@ internal sealed class SiteSecrets : IDisposable
     /// <summary>What the key's file begins with while the key is a credential. The public key follows.</summary>
     private const string Outside = "outside ";
 
+    /// <summary>An empty file that tells that a command has made the key, and no agent has started with it yet.</summary>
+    private const string UnusedName = "sealing.unused";
+
     private const string KeyringName = "keyring", Known = "known", Fleets = "fleets";
     private const string FilePurpose = "cheops files 1", FleetPurpose = "fleets";
 
@@ -32,12 +35,43 @@ internal sealed class SiteSecrets : IDisposable
         var path = credentials is { Length: > 0 } ? Path.Combine(credentials, KeyName) : null;
         if (!File.Exists(path)) path = null;
         RequireKeyOf(data.Path, path);
-        if (path is null) return;
+        var isUnused = File.Exists(data.PathOf(UnusedName));
+        if (path is not null)
+        {
+            if (isUnused) Succeed(path);
 
-        // The marker has the public key, so that a wrong credential does not pass for a new key and cost the data.
-        (_seal, IsOutside) = (SealOf(ReadKey(path)), true);
-        if (MarkerOf(_seal.Keys.Current) is var marker && !ReadAll(data.PathOf(KeyName)).SequenceEqual(marker))
-            KeyFile.Replace(data.PathOf(KeyName), marker);
+            // The marker has the public key, so that a wrong credential does not pass for a new key and cost the data.
+            (_seal, IsOutside) = (SealOf(ReadKey(path)), true);
+            if (MarkerOf(_seal.Keys.Current) is var marker && !ReadAll(data.PathOf(KeyName)).SequenceEqual(marker))
+                KeyFile.Replace(data.PathOf(KeyName), marker);
+        }
+
+        if (isUnused) data.Delete(UnusedName);
+    }
+
+    /// <summary>
+    /// The public key that a command announces for a stopped agent. Where there is none, it makes one. The agent may yet start with a
+    /// credential, which then replaces that key as in a renewal.
+    /// </summary>
+    /// <exception cref="IOException">The key cannot be read or made.</exception>
+    public static string PublicKeyOf(DataDirectory data)
+    {
+        var stored = ReadAll(data.PathOf(KeyName));
+        if (stored is not [] && !HasKey(stored)) return Encoding.ASCII.GetString(stored)[Outside.Length..].TrimEnd();
+        RequireKeyOf(data.Path, null);
+        if (stored is []) data.Keep(UnusedName, "");
+        using var seal = new CredentialSeal(FormerKeysIn(data.Path).HistoryOf(CredentialSeal.ReadOrCreate(data.PathOf(KeyName))));
+        return seal.PublicKey;
+    }
+
+    // Other sites may have sealed changes for the announced key, so it goes on opening them.
+    private void Succeed(string credential)
+    {
+        if (!HasKey(ReadAll(_data.PathOf(KeyName)))) return;
+        using KeySet announced = ReadKey(_data.PathOf(KeyName)), given = ReadKey(credential);
+        var file = FormerKeysIn(_data.Path);
+        if (announced.SharedKey != given.SharedKey)
+            KeyFile.Replace(_data.PathOf(FormerKeysFile.Name), file.Offering(file.HistoryOf(announced).With(given)));
     }
 
     /// <summary>Whether the key is a credential, which only root can replace.</summary>
@@ -188,6 +222,7 @@ internal sealed class SiteSecrets : IDisposable
 
         using var given = new CredentialSeal(FormerKeysIn(directory).HistoryOf(ReadKey(credential)));
         using var former = HasKey(stored) ? ReadKey(file) : null;
+        if (former is not null && File.Exists(Path.Combine(directory, UnusedName))) return;
         if (stored is [] || given.Keys.All.Any(keys => stored.SequenceEqual(MarkerOf(keys)) || former?.SharedKey == keys.SharedKey)) return;
         var advice = former is null ? $"load the previous credential. {restore}" : $"create the credential from {file}";
         throw new IOException($"the systemd credential '{KeyName}' is not the key of {directory}: {advice}");

@@ -121,6 +121,28 @@ public sealed class SiteSecretsTests : IDisposable
         Assert.Null(first.Open(part with { Keys = (byte[])[.. new byte[65], .. part.Keys.Span[65..]] }));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void What_was_sealed_for_an_announced_key_opens_at_each_start_also_with_a_credential(bool isCredential)
+    {
+        var announced = SiteSecrets.PublicKeyOf(_data);
+        var token = CredentialSeal.Seal("token"u8, announced, new OperationId(7));
+        if (isCredential) WriteOtherKey(ECCurve.NamedCurves.nistP256);
+        for (var start = 0; start < 2; start++)
+        {
+            using var secrets = new SiteSecrets(_data, _credentials);
+            Assert.Equal("token"u8.ToArray(), secrets.Seal.Open(token, new OperationId(7)).ToArray());
+            Assert.Equal(isCredential, secrets.Seal.PublicKey != announced);
+            var later = CredentialSeal.Seal("later"u8, SiteSecrets.PublicKeyOf(_data), new OperationId(8));
+            Assert.Equal("later"u8.ToArray(), secrets.Seal.Open(later, new OperationId(8)).ToArray());
+        }
+
+        // Once an agent has run with it, no other credential takes its place.
+        WriteOtherKey(ECCurve.NamedCurves.nistP256);
+        Assert.Contains("is not the key of", Refusal(_credentials), StringComparison.Ordinal);
+    }
+
     private string Refusal(string? credentials) => Assert.Throws<IOException>(() => new SiteSecrets(_data, credentials)).Message;
 
     private void WriteOtherKey(ECCurve curve)
