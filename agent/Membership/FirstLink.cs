@@ -8,7 +8,7 @@ namespace Cheops.Agent.Membership;
 /// <summary>
 /// Gets a newcomer its first lasting link. News and certificates travel over links only, and a welcome may lead to none: it has no
 /// certificates of neighbours that are down or join at the same time, and the next newcomer may give the inviting site other neighbours.
-/// The invitation still opens its door then, so the newcomer joins again with it.
+/// The invitation still opens its door then, so the newcomer joins again with it. The membership keeps it until then, across restarts.
 /// </summary>
 /// <param name="parts">What membership is made from.</param>
 /// <param name="kept">The membership.</param>
@@ -19,25 +19,41 @@ internal sealed class FirstLink(MembersParts parts, KeptMembership kept, Func<Jo
     /// <summary>For how long a link must hold until the newcomer surely has the news and the certificates of its neighbours.</summary>
     private const int HeldMs = 60_000;
 
-    private static readonly TimeSpan WatchedMax = TimeSpan.FromHours(1);
-    private static readonly Backoff Pauses = new(3_000, 30_000);
+    private static readonly TimeSpan Eager = TimeSpan.FromHours(1);
+    private static readonly Backoff EagerPauses = new(3_000, 30_000), LatePauses = new(30_000, 600_000);
 
-    /// <summary>Watches until a link has held.</summary>
-    /// <param name="joinedBy">The line with which this site has just joined.</param>
-    public async Task WatchAsync(JoinLine joinedBy)
+    /// <summary>Watches until a link has held, and then forgets the line.</summary>
+    /// <param name="line">The line with which this site has joined.</param>
+    public async Task WatchAsync(JoinLine line)
     {
-        if (joinedBy.All.FirstOrDefault(one => one.Id == kept.State?.EnteredBy) is not { } used) return;
-        var (line, begun) = (used with { Else = null }, parts.Time.GetTimestamp());
-        var (upMs, downMs, pauseMs) = (0, 0, Pauses.MinMs);
-        while (upMs < HeldMs && parts.Time.GetElapsedTime(begun) < WatchedMax)
+        var begun = parts.Time.GetTimestamp();
+        var (upMs, downMs, pauseMs) = (0, 0, EagerPauses.MinMs);
+        while (upMs < HeldMs)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), parts.Time, closing)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (closing.IsCancellationRequested || kept.State is not { } state || state.EnteredBy != line.Id) return;
+            if (closing.IsCancellationRequested || kept.State is not { } state || state.FirstLine?.Id != line.Id) return;
+
+            // The door has ended with the key that gave it.
+            if (state.Catalog.RemovalOf(line.InviterKey) is not null) break;
             (upMs, downMs) = IsLinked(state, line) ? (upMs + Bounds.MemberTickMs, 0) : (0, downMs + Bounds.MemberTickMs);
             if (downMs < pauseMs) continue;
-            (downMs, pauseMs) = (0, Pauses.After(pauseMs));
-            if (!await TryAsync(state, line)) return;
+            (downMs, pauseMs) = (0, (parts.Time.GetElapsedTime(begun) < Eager ? EagerPauses : LatePauses).After(pauseMs));
+            if (!await TryAsync(state, line)) break;
+        }
+
+        Forget(line);
+    }
+
+    private void Forget(JoinLine line)
+    {
+        try
+        {
+            kept.Note(now => now.FirstLine?.Id == line.Id ? now with { FirstLine = null } : now);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The site has left, or its disk fails. If the line stays, it is watched again.
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Collections.Immutable;
 using System.Net;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
@@ -92,15 +91,11 @@ internal static class Joining
 
     /// <summary>Whether a site came by a line, and has got its own welcome.</summary>
     public static bool HasEntered(MemberState? state, JoinLine line) =>
-        line.All.Any(one => state?.EnteredBy == one.Id && !LacksCertificates(state, one.InviterKey));
-
-    /// <summary>Whether a site has taken another's welcome. Its own would have had certificates of the inviting site.</summary>
-    public static bool LacksCertificates(MemberState state, string inviterKey) =>
-        state is { EnteredBy.Length: > 0, Certificates.IsEmpty: true } && state.Catalog.Of(inviterKey) is not null;
+        line.All.Any(one => state?.EnteredBy == one.Id && !state.LacksCertificates(one.InviterKey));
 
     /// <summary>That this site cannot dial the one that has invited it, and what to do; null for any other case.</summary>
     public static string? WhyNotDialed(MemberState state, SiteEntry other) =>
-        other.Site == state.Own.Facts.AdmittedBy && !other.IsSuccessor && LacksCertificates(state, other.Key)
+        other.Site == state.Own.Facts.AdmittedBy && !other.IsSuccessor && state.LacksCertificates(other.Key)
             ? $"{state.Own.Site} has no certificate for its own key. Unless CHEOPS_JOIN has the invitation, run 'cheops join' with it again"
             : null;
 
@@ -185,13 +180,7 @@ internal static class Joining
             ? await call.AskAsync(JoinTalk.Exchange, JoinTalk.AskExchange(own, authority.IssueFor(inviter, time.GetUtcNow())), cancellation)
             : await call.AskAsync(JoinTalk.Enter, own.Written, cancellation);
         var welcome = OwnWelcome(answer, own, line);
-
-        // Who comes with the same line again is still a newcomer, and could not judge the members that have come since.
-        return (now, policy) => (now.EnteredBy == line.Id ? now.WithOwn(own).Take(welcome) : now.WithOwn(own).Enter(welcome, policy)) with
-        {
-            EnteredBy = line.Id,
-            Certificates = welcome.Certificates.ToImmutableDictionary(one => one.By),
-        };
+        return (now, policy) => now.EnteredWith(line, own, welcome, policy);
     }
 
     /// <summary>Asks for the welcome again with the entry as it is, which changes no link.</summary>

@@ -270,10 +270,6 @@ internal sealed class Members : IAsyncDisposable
         {
             // The site is in, so no repetition comes this far: the loop must try the links again.
             Run();
-
-            // Joining again takes the inviting site's members unjudged, which only a newcomer may do.
-            if (!state.Others.Any() || Joining.LacksCertificates(state, line.InviterKey))
-                _watching = Task.WhenAll(_watching, _firstLink.WatchAsync(line));
         }
 
         return true;
@@ -325,6 +321,7 @@ internal sealed class Members : IAsyncDisposable
         var hasFailed = false;
         while (!_closing.IsCancellationRequested)
         {
+            if (_watching.IsCompleted && _kept.State?.FirstLine is { } line) _watching = _firstLink.WatchAsync(line);
             try
             {
                 await _links.StepAsync();

@@ -49,8 +49,10 @@ public sealed class ManySitesTests : IAsyncLifetime
     private Task UntilAsync(string what, Func<Site, Task<bool>> holds) =>
         Wait.UntilAsync(what, async () => (await Task.WhenAll(_sites.Select(holds))).All(one => one), more: Logs);
 
-    [Fact]
-    public async Task A_newcomer_whose_welcome_leads_to_no_link_gets_its_links_later()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_newcomer_whose_welcome_leads_to_no_link_gets_its_links_later(bool restarts)
     {
         // The seventh has the third to the sixth as neighbours, and no link with the first. Its welcome has none of their certificates.
         var (inviter, neighbours, newcomer) = (_sites[0], _sites[2..6], _sites[6]);
@@ -66,6 +68,12 @@ public sealed class ManySitesTests : IAsyncLifetime
         newcomer.Settings["CHEOPS_JOIN"] = await InviteAsync(newcomer);
         await newcomer.StartAsync();
         await newcomer.SeesAsync(neighbours[0].Name, "down");
+        if (restarts)
+        {
+            await newcomer.EndAsync();
+            newcomer.Settings.Remove("CHEOPS_JOIN");
+            await newcomer.StartAsync();
+        }
 
         await Task.WhenAll(neighbours.Select(site => site.StartAsync()));
         await Wait.UntilAsync("the newcomer has its links", async () => (await InStateAsync(newcomer, "up")).Length >= 4, more: Logs);

@@ -40,7 +40,10 @@ internal sealed record MemberState
     private const string Head = "cheops members 1\n";
 
     /// <summary>The lists that stand among the invitations for many. No invitation has such an id, so 0.3.0 passes over them.</summary>
-    private const string ClosedList = "closed", StolenList = "stolen", SuspendedList = "suspended";
+    private const string ClosedList = "closed", StolenList = "stolen", SuspendedList = "suspended", LineList = "line";
+
+    /// <summary>The longest text in such a list.</summary>
+    private const int ListedLengthMax = 32;
 
     /// <summary>The private key of the site's authority, in DER.</summary>
     public required ReadOnlyMemory<byte> AuthorityKey { get; init; }
@@ -93,6 +96,9 @@ internal sealed record MemberState
 
     /// <summary>The id of the invitation with which this site entered; empty for the first site.</summary>
     public string EnteredBy { get; init; } = "";
+
+    /// <summary>That invitation, for as long as this site is a newcomer: until a link has held. Null otherwise.</summary>
+    public JoinLine? FirstLine { get; init; }
 
     /// <summary>The members beside this one.</summary>
     public IEnumerable<SiteEntry> Others => Catalog.Members.Where(one => one.Key != Own.Key);
@@ -213,6 +219,25 @@ internal sealed record MemberState
     /// </summary>
     public MemberState Enter(Welcome welcome, SitePolicy policy) => Others.Any() ? Learn(welcome.Catalog, policy) : Take(welcome);
 
+    /// <summary>After this site was let in with a line, and with a new entry.</summary>
+    public MemberState EnteredWith(JoinLine line, SiteEntry own, Welcome welcome, SitePolicy policy)
+    {
+        // Who comes with the same line again is still a newcomer, and could not judge the members that have come since.
+        var isAgain = EnteredBy == line.Id;
+
+        // Only a newcomer keeps the line, since joining again takes the inviting site's members unjudged.
+        var isNewcomer = isAgain || !Others.Any() || LacksCertificates(line.InviterKey);
+        return (isAgain ? WithOwn(own).Take(welcome) : WithOwn(own).Enter(welcome, policy)) with
+        {
+            EnteredBy = line.Id,
+            FirstLine = isNewcomer ? line with { Else = null } : null,
+            Certificates = welcome.Certificates.ToImmutableDictionary(one => one.By),
+        };
+    }
+
+    /// <summary>Whether this site has taken another's welcome. Its own would have had certificates of the inviting site.</summary>
+    public bool LacksCertificates(string inviterKey) => EnteredBy.Length > 0 && Certificates.IsEmpty && Catalog.Of(inviterKey) is not null;
+
     /// <summary>With the members of a welcome, as a newcomer takes them: unjudged.</summary>
     public MemberState Take(Welcome welcome)
     {
@@ -283,7 +308,7 @@ internal sealed record MemberState
     private ReadOnlyMemory<byte> WriteJudged()
     {
         var beyond = Heard.Since(Catalog.Unjudged.Merge(Catalog));
-        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty && Distrust.IsEmpty
+        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty && Distrust.IsEmpty && FirstLine is null
             && Invitations.All(one => one is { AskedBy: "", IsForMany: false, IsClosed: false }))
             return default;
         var writer = beyond.WriteDeeds(beyond.Write(new EntryWriter())).Texts([.. Exempt.Keys.Order(StringComparer.Ordinal)]);
@@ -294,6 +319,7 @@ internal sealed record MemberState
         WriteList(writer, ClosedList, Invitations.Where(static one => one.IsClosed).Select(static one => one.Id));
         WriteList(writer, StolenList, Distrust.Stolen);
         WriteList(writer, SuspendedList, Distrust.Suspended);
+        WriteList(writer, LineList, (FirstLine?.Text() ?? "").Chunk(ListedLengthMax).Select(static piece => new string(piece)));
         return writer.Written;
     }
 
@@ -313,7 +339,7 @@ internal sealed record MemberState
             renewals = renewals.SetItem(both[..(both.Length / 2)], both[(both.Length / 2)..]);
         var askers = reader.Texts(Bounds.InvitationsMax, Bounds.SiteNameLengthMax);
         var asked = ReadInvitations(ref reader);
-        var (invitations, distrust) = ReadForMany(ref reader);
+        var (invitations, distrust, line) = ReadForMany(ref reader);
         return reader.Failed || askers.Length != Invitations.Length ? null : this with
         {
             Heard = heard,
@@ -321,24 +347,27 @@ internal sealed record MemberState
             Renewals = renewals,
             Asked = asked,
             Distrust = distrust,
+            FirstLine = line,
             Invitations = [.. invitations.Select((one, at) => one with { AskedBy = askers[at] })],
         };
     }
 
-    private (ImmutableArray<Invitation> Invitations, Distrust Distrust) ReadForMany(ref EntryReader reader)
+    private (ImmutableArray<Invitation> Invitations, Distrust Distrust, JoinLine? Line) ReadForMany(ref EntryReader reader)
     {
         var (invitations, distrust) = (Invitations, Distrust.None);
+        JoinLine? line = null;
         while (!reader.IsWhole && !reader.Failed)
         {
             var (id, count, labels) = (reader.Text(32), reader.Small(), Labels.Parse(reader.Text(Labels.LengthMax)) ?? Labels.None);
-            ImmutableArray<string> users = [.. reader.Texts(Bounds.MembersMax, 32)];
+            ImmutableArray<string> users = [.. reader.Texts(Bounds.MembersMax, ListedLengthMax)];
             invitations = [.. invitations.Select(one => one.Id == id ? one with { Count = count, Labels = labels, Users = users } : one)];
             if (id == ClosedList) invitations = [.. invitations.Select(one => users.Contains(one.Id) ? one with { IsClosed = true } : one)];
             if (id == StolenList) distrust = distrust.With(users, []);
             if (id == SuspendedList) distrust = distrust.With([], users);
+            if (id == LineList) _ = JoinLine.TryRead(string.Concat(users), out line);
         }
 
-        return (invitations, distrust);
+        return (invitations, distrust, line);
     }
 
     /// <summary>Reads it; null when the text is damaged, or of another version.</summary>

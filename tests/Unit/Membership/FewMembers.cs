@@ -68,11 +68,7 @@ internal sealed class FewMembers : IAsyncDisposable
         await SimulatedTime.IdleAsync();
         await UntilAsync("the inviting site responds", () => answer.IsCompleted);
         var welcome = JoinTalk.ReadWelcome(await answer, out var refusal) ?? throw new JoinException(refusal, isFinal: true);
-        state = state.WithOwn(own).Enter(welcome, policy ??= SitePolicy.Open) with
-        {
-            EnteredBy = line.Id,
-            Certificates = welcome.Certificates.ToImmutableDictionary(one => one.By),
-        };
+        state = state.EnteredWith(line, own, welcome, policy ??= SitePolicy.Open);
         var member = new Member(this, state, _directory.CreateSubdirectory(line.Site).FullName) { Policy = policy };
         member.Time.SetUtcNow(Of(line.Inviter).Time.GetUtcNow());
         _members = new(_members) { [line.Site] = member };
