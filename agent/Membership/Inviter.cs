@@ -138,7 +138,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         + ". Run 'cheops invite' at another site, or add --address HOST:PORT with an address that leads here",
         isFinal: true);
 
-    // A site that has just joined restarts its nats-server, and so loses its links for a moment. Asking twice replaces the first line.
+    // A site that has just joined may restart its nats-server, and lose links for a moment. Asking twice replaces the first line.
     private async Task<JoinLine> InviteElsewhereAsync(MemberState state, string name, TimeSpan life, bool again)
     {
         var (start, awaitsLinks) = (parts.Time.GetTimestamp(), false);

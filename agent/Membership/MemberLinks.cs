@@ -26,7 +26,6 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
     private DateTimeOffset _shownAt;
     private string _applied = "";
     private string? _advertised;
-    private ImmutableArray<MeshPeer> _accounts = [];
     private MemberState? _done;
     private long _doneAt;
     private long _offeredAt;
@@ -72,7 +71,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             if (!told.Admits.Span.SequenceEqual(state.Own.Facts.Admits.Span)) await TellStruckOffAsync(state);
             if (!told.Near.Span.SequenceEqual(state.Own.Facts.Near.Span)) await TellNearAsync(state);
 
-            // Who still reaches this site at another address would dial it while it dials them, and nats-server pauses both for 30 s.
+            // Who still reaches this site at another address would dial it while it dials them, which can pause both for 30 s.
             if (told.Joined != state.Own.Joined && told.Addresses.Intersect(state.Own.Facts.Addresses).Any())
                 await TellAsync(state, kept.UpNow(state));
             _doneAt = kept.NowMs;
@@ -87,16 +86,15 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
 
             // To advertise nothing any more would cost a restart, seconds after a site behind NAT has joined.
             _advertised = options.Advertise ?? _advertised;
-            options = options with { Former = FormerOf(state, options.Peers), Advertise = _advertised };
+            options = options with { Advertise = _advertised };
             var wanted = string.Join('\n',
-                [.. options.Peers.Select(peer => peer.ToString()), .. options.Former.Select(peer => peer.Site),
-                    .. options.Doors.Select(door => door.Id), $"{options.Listen} {options.Advertise}"]);
+                [.. options.Peers.Select(peer => peer.ToString()), .. options.Doors.Select(door => door.Id),
+                    $"{options.Listen} {options.Advertise}"]);
             if (wanted == _applied && !_files.HaveChanged) return;
             _done = null;
             await parts.Apply(options);
             _done = state;
             _applied = wanted;
-            _accounts = options.Peers.AddRange(options.Former);
             _files.HaveChanged = false;
         }
         finally
@@ -115,16 +113,6 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             ? $"this site was restored with keys that it had replaced or given up, and is alone now. Run 'cheops sites remove "
                 + $"{parts.Site}' and {invite}"
             : $"this site was removed by {removal.By} before it was restored, and is alone now. Run {invite}");
-    }
-
-    // Taking an account away costs a restart, and with it all links for a moment. That is not done to a member that only has other
-    // neighbours now.
-    private ImmutableArray<MeshPeer> FormerOf(MemberState state, ImmutableArray<MeshPeer> peers)
-    {
-        var former = _accounts.RemoveAll(one => peers.Any(peer => peer.Site == one.Site)
-            || one.Member is not { IsTaken: true, Tls: null } link || state.Catalog.Of(link.Key) is not { } other
-            || !kept.MayLink(state, other));
-        return former.Length <= peers.Length ? former : [];
     }
 
     // Who is not listed any more hears it while its link is still there.
@@ -298,7 +286,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
     /// <summary>Ends the links.</summary>
     public async Task CloseAsync()
     {
-        (_applied, _accounts, _done) = ("", [], null);
+        (_applied, _done) = ("", null);
         parts.Know([]);
         await parts.Apply(null);
         await parts.EndUnproven();

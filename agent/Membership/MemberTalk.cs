@@ -156,8 +156,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         }
     }
 
-    // Each further site to dial restarts nats-server, which fails the requests of the sites that have joined beside this one. So the
-    // restart waits a moment for the certificates that are still missing.
+    // Sites that have joined together may not know each other yet, and the next attempt would come seconds later.
     private async Task<bool[]> GatherAsync(MemberState state, SiteEntry[] others)
     {
         var (given, begun) = (new bool[others.Length], parts.Time.GetTimestamp());

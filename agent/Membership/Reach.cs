@@ -162,7 +162,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         }
     }
 
-    /// <summary>Whether connecting finds the site. It asks just when it has got links, and restarts its server for each new one.</summary>
+    /// <summary>Whether connecting finds the site. It asks just when it has got links, and may restart its server then.</summary>
     internal static async Task<bool> IsThereAsync(Func<Task> connect, TimeProvider time, CancellationToken closing)
     {
         for (var begun = time.GetTimestamp(); ;)

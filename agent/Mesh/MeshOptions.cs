@@ -67,7 +67,7 @@ public sealed record MeshOptions
     /// <summary>Where invited sites are told to dial this one again, <c>host:port</c>; null for where they did.</summary>
     public string? Advertise { get; init; }
 
-    /// <summary>Invited sites that dialed this one and are no peers any more. They keep their accounts, at which nobody listens.</summary>
+    /// <summary>What the running server had as peers before. Their connections may be open, so they keep their accounts.</summary>
     public ImmutableArray<MeshPeer> Former { get; init; } = [];
 
     /// <summary>Who may ask this site's agent without being linked.</summary>

@@ -26,9 +26,11 @@ internal sealed class BulkProbe(
     private static readonly byte[] Probe = [0];
     private static readonly byte[] SubscribeAgain = [0, 1];
     private static readonly TimeSpan AskAfter = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(BulkLaneWaitMaxMs + Timeouts.LinkSlackMs);
     private static readonly TimeSpan Trusted = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>How long a body waits for the lane on a fast line, and the pause between two looks.</summary>
+    public static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(BulkLaneWaitMaxMs + Timeouts.LinkSlackMs),
+        Pause = TimeSpan.FromMilliseconds(50);
 
     private volatile bool _isMissed = true;
     private long _usedAt;

@@ -9,6 +9,13 @@ internal static class NatsNames
 {
     public static string Account(string peer, bool bulk) => (bulk ? "BULK_" : "LINK_") + peer;
 
+    /// <summary>
+    /// What a peer's accounts and users are named after. No reload ends an open connection, so another key with the same name, or a site
+    /// that is not taken any more, has other accounts.
+    /// </summary>
+    public static string Of(MeshPeer peer) =>
+        peer.Member is { } member ? $"{peer.Site}_{member.Key[..32]}{(member.IsTaken ? "" : "_barred")}" : peer.Site;
+
     /// <summary>The account of a door.</summary>
     public static string Door(string id) => "DOOR_" + id;
 
@@ -47,11 +54,11 @@ internal sealed record NatsAccess(int Port, string Password)
 /// </remarks>
 internal static class NatsConfiguration
 {
-    // In a laboratory on loopback nothing is secret: the name alone says which pair a leaf link belongs to.
-    private const string LaboratoryPassword = "loopback";
+    /// <summary>In a laboratory on loopback nothing is secret: the name alone says which pair a leaf link belongs to.</summary>
+    public const string LaboratoryPassword = "loopback";
 
-    // The line may be slow, and a newcomer a small machine that starts much else just now.
-    private const int TlsTimeS = 15;
+    /// <summary>Seconds for a handshake. The line may be slow, and a newcomer a small machine that starts much else just now.</summary>
+    public const int TlsTimeS = 15;
 
     /// <summary>What ends the URL that only tells the server a site's name: no search domain is tried, and no port can be dialed.</summary>
     public const string NameOnly = ".:0";
@@ -72,6 +79,9 @@ internal static class NatsConfiguration
         peer.Member is { } member
             ? member.Tls is not null
             : peer.IsDialable && (options.Listen is null || string.CompareOrdinal(options.Site, peer.Site) > 0);
+
+    /// <summary>Whether a server that starts has a remote for <paramref name="peer"/>. The agent itself dials invited sites.</summary>
+    public static bool IsRemote(MeshOptions options, MeshPeer peer) => peer.Member is null && Dials(options, peer);
 
     /// <summary>
     /// What must not be run; null when all is well. Settings say it earlier and by name: this is the last line of defence.
@@ -100,18 +110,6 @@ internal static class NatsConfiguration
     private static bool IsLoopback(string host) =>
         IPAddress.TryParse(host, out var address) ? IPAddress.IsLoopback(address) : host == "localhost";
 
-    /// <summary>
-    /// Whether a running server takes a configuration over by a restart only: remotes never change by a reload, the users of
-    /// a laboratory's leaf links neither, and the live link of an account that goes would stay.
-    /// </summary>
-    public static bool NeedsRestart(MeshOptions before, MeshOptions after) =>
-        before.Tls is null
-        || before.Advertise != after.Advertise
-        || !Equals(before.Listen, after.Listen)
-        || before.Peers.Concat(before.Former).Any(peer => !after.Peers.Concat(after.Former)
-            .Any(now => now.Site == peer.Site && IsSame(now.Member, peer.Member) && Dials(after, now) == Dials(before, peer)))
-        || !after.Peers.Where(peer => Dials(after, peer)).ToHashSet().SetEquals(before.Peers.Where(peer => Dials(before, peer)));
-
     /// <summary>Whether an invited site may keep its links. Another key with the name of one that was removed is another site.</summary>
     internal static bool IsSame(MemberLink? now, MemberLink? before) => now?.Key == before?.Key && now?.IsTaken == before?.IsTaken;
 
@@ -120,8 +118,10 @@ internal static class NatsConfiguration
     /// <param name="access">How the agent signs in.</param>
     /// <param name="origin">Where the text comes from, for whoever reads it.</param>
     /// <param name="pings">How the server pings; null for what this site's own setting asks for.</param>
+    /// <param name="started">What the server was started with, whose leaf nodes no reload changes; null for a start.</param>
     public static string Generate(
-        MeshOptions options, NatsAccess access, string origin = "Written by cheops at every start; changes are lost.", Pings? pings = null)
+        MeshOptions options, NatsAccess access, string origin = "Written by cheops at every start; changes are lost.", Pings? pings = null,
+        MeshOptions? started = null)
     {
         pings ??= Pings.Of(options, options.Heartbeat, isSlow: options is { NatsUrl: not null, IsOfMembers: false });
         var text = new StringBuilder();
@@ -135,25 +135,17 @@ internal static class NatsConfiguration
         text.AppendLine($"ping_max: {pings.Unanswered}");
         text.AppendLine("system_account: SYS");
         WriteAccounts(text, options, access);
-        WriteLeafNodes(text, options);
+        WriteLeafNodes(text, started ?? options);
         return text.ToString();
     }
 
     private static void WriteAccounts(StringBuilder text, MeshOptions options, NatsAccess access)
     {
         text.AppendLine("accounts {");
-        foreach (var (peer, bulk) in Lanes(options))
-        {
-            text.Append($"  {Quoted(NatsNames.Account(peer.Site, bulk))} {{ users: [ ");
-            text.Append($"{{user: {Quoted(NatsAccess.User(peer.Site, bulk))}, password: {Quoted(access.Password)}, "
-                + $"allowed_connection_types: [\"STANDARD\"]}}");
-            if (peer.Member is { IsTaken: true } member)
-                text.Append($", {{user: {Quoted(MemberLink.NameOf(member.Key, bulk))}, allowed_connection_types: [\"LEAFNODE\"]}}");
-            else if (peer.Member is null && options.Tls is not null && !Dials(options, peer))
-                text.Append($", {{user: {Quoted(MeshTls.NameOf(peer.Site, bulk))}, allowed_connection_types: [\"LEAFNODE\"]}}");
-            text.AppendLine(" ] }");
-        }
-
+        foreach (var (peer, bulk) in Lanes(options.Peers)) WriteAccount(text, peer, bulk, access, LeafUser(options, peer, bulk));
+        var named = options.Peers.Select(NatsNames.Of).ToHashSet();
+        foreach (var (peer, bulk) in Lanes(options.Former.Where(one => named.Add(NatsNames.Of(one)))))
+            WriteAccount(text, peer, bulk, access, null);
         foreach (var door in options.Doors)
         {
             text.Append($"  {Quoted(NatsNames.Door(door.Id))} {{ users: [ ");
@@ -164,6 +156,19 @@ internal static class NatsConfiguration
 
         text.AppendLine("  SYS { users: [] }");
         text.AppendLine("}");
+    }
+
+    private static string? LeafUser(MeshOptions options, MeshPeer peer, bool bulk) => peer.Member is { } member
+        ? member.IsTaken ? MemberLink.NameOf(member.Key, bulk) : null
+        : options.Tls is not null && !Dials(options, peer) ? MeshTls.NameOf(peer.Site, bulk) : null;
+
+    private static void WriteAccount(StringBuilder text, MeshPeer peer, bool bulk, NatsAccess access, string? leafUser)
+    {
+        text.Append($"  {Quoted(NatsNames.Account(NatsNames.Of(peer), bulk))} {{ users: [ ");
+        text.Append($"{{user: {Quoted(NatsAccess.User(NatsNames.Of(peer), bulk))}, password: {Quoted(access.Password)}, "
+            + $"allowed_connection_types: [\"STANDARD\"]}}");
+        if (leafUser is not null) text.Append($", {{user: {Quoted(leafUser)}, allowed_connection_types: [\"LEAFNODE\"]}}");
+        text.AppendLine(" ] }");
     }
 
     private static void WriteLeafNodes(StringBuilder text, MeshOptions options)
@@ -185,7 +190,7 @@ internal static class NatsConfiguration
             else
             {
                 text.AppendLine("  authorization { users: [");
-                foreach (var (peer, bulk) in Lanes(options).Where(lane => !Dials(options, lane.Peer)))
+                foreach (var (peer, bulk) in Lanes(options.Peers).Where(lane => !Dials(options, lane.Peer)))
                 {
                     var user = (bulk ? "bulk_" : "link_") + peer.Site;
                     text.AppendLine(
@@ -198,8 +203,11 @@ internal static class NatsConfiguration
         }
 
         text.AppendLine("  remotes: [");
-        foreach (var (peer, bulk) in Lanes(options).Where(lane => Dials(options, lane.Peer) && !(lane.Bulk && options.SharesBulk)))
-            WriteRemote(text, options, peer, bulk);
+        foreach (var (peer, bulk) in Lanes(options.Peers.Where(peer => IsRemote(options, peer))))
+        {
+            if (!bulk || !options.SharesBulk) WriteRemote(text, options, peer, bulk);
+        }
+
         text.AppendLine("  ]");
         text.AppendLine("}");
     }
@@ -207,14 +215,6 @@ internal static class NatsConfiguration
     private static void WriteRemote(StringBuilder text, MeshOptions options, MeshPeer peer, bool bulk)
     {
         var both = $"account: {Quoted(NatsNames.Account(peer.Site, bulk))}, {Patient}, {Uncompressed}, hub: $compression";
-        if (peer.Member is { Tls: { } given } member)
-        {
-            text.AppendLine($"    {{ urls: [{Urls(member.Addresses.Split(','))}], no_randomize: true, {both}");
-            text.AppendLine($"      tls {{ {Files(bulk ? MeshTls.BulkPath(given.Certificate) : given.Certificate, given.Key, given.Ca)}, "
-                + $"timeout: {TlsTimeS} }} }}");
-            return;
-        }
-
         var address = peer.Host!.Contains(':', StringComparison.Ordinal) ? $"[{peer.Host}]:{peer.Port}" : $"{peer.Host}:{peer.Port}";
         if (options.Tls is not { } tls)
         {
@@ -251,8 +251,8 @@ internal static class NatsConfiguration
     private static string Urls(IEnumerable<string> addresses) =>
         string.Join(", ", addresses.Distinct().Select(one => Quoted($"nats-leaf://{one}")));
 
-    private static IEnumerable<(MeshPeer Peer, bool Bulk)> Lanes(MeshOptions options) =>
-        options.Peers.Concat(options.Former).SelectMany(peer => new[] { (peer, false), (peer, true) });
+    private static IEnumerable<(MeshPeer Peer, bool Bulk)> Lanes(IEnumerable<MeshPeer> peers) =>
+        peers.SelectMany(peer => new[] { (peer, false), (peer, true) });
 
     private static string Files(string certificate, string key, string ca) =>
         $"cert_file: {Quoted(certificate)}, key_file: {Quoted(key)}, ca_file: {Quoted(ca)}";

@@ -6,16 +6,14 @@ using Cheops.Agent.Mesh.Node;
 namespace Cheops.Agent.Mesh.Nats;
 
 /// <summary>The mesh over NATS leaf nodes: the supervised server, the links over it, and the node on top.</summary>
-/// <remarks>
-/// Removing an account does not end its live link: a restart does. So a member that only has other neighbours now keeps its account
-/// (<c>MeshOptions.Former</c>), until there are more of these than links.
-/// </remarks>
 public sealed class NatsMesh : IAsyncDisposable
 {
     // NATS' own, of a URL that names none.
     private const int DefaultPort = 4222;
 
-    private readonly ConcurrentDictionary<string, NatsLinkTransport> _transports = new();
+    private readonly ConcurrentDictionary<string, PeerLink> _transports = new();
+    private readonly Lock _routing = new();
+    private readonly string _nameEnd = Guid.NewGuid().ToString("N")[..8];
     private readonly TimeProvider _time;
     private readonly Action<string, bool> _log;
     private volatile MeshOptions _options;
@@ -63,16 +61,59 @@ public sealed class NatsMesh : IAsyncDisposable
     internal static MeshOptions WithBulk(MeshOptions options) =>
         options with { SharesBulk = options.Tls is { } tls && !File.Exists(MeshTls.BulkPath(tls.Certificate)) };
 
-    private NatsServerProcess NewServer(MeshOptions options) => new(options, _log) { Links = () => Node.DirectLinks, Time = _time };
+    private NatsServerProcess NewServer(MeshOptions options) =>
+        new(options, _log) { Links = () => Node.DirectLinks, Time = _time, DialingChanged = Route };
 
-    private NatsLinkTransport MakeTransport(string peer) =>
-        _transports[peer] = new NatsLinkTransport(_options.Site, peer, SharesBulk(peer), bulk => SignIn(peer, bulk), _time)
+    private PeerLink MakeTransport(string peer)
+    {
+        lock (_routing)
+        {
+            var sharesBulk = SharesBulk(peer);
+            var name = _members?.Peers.FirstOrDefault(one => one.Site == peer) is { } member ? NatsNames.Of(member) : peer;
+            var link = _transports[peer] = new PeerLink(sharesBulk, () => MakeLocal(peer, name, sharesBulk), MakeDialed);
+            link.Use(DialOf(peer));
+            return link;
+        }
+    }
+
+    private NatsLinkTransport MakeLocal(string peer, string name, bool sharesBulk) =>
+        new(_options.Site, peer, sharesBulk, bulk => SignIn(peer, name, bulk), _time)
         {
             Connecting =
                 _options.NatsUrl is { } url && !IsMember(peer) ? new OperatorsServerNews(url, peer, line => _log(line, true)).Note : null,
             Dead = () => MakeAnew(peer),
-            Listening = (IsMember(peer) ? _membersServer : _server)?.Listening ?? Task.CompletedTask,
+            Listening = ListeningFor(peer),
         };
+
+    // A site whose own port for links is taken must not look well.
+    private DialedLink MakeDialed(LeafDial dial) => new(dial, _time)
+    {
+        ServerName = $"cheops-{_options.Site}-agent-{_nameEnd}",
+        News = new DialNews(line => _log(line, true)),
+        Ready = ListeningFor(dial.Peer.Site),
+    };
+
+    private Task ListeningFor(string peer) => (IsMember(peer) ? _membersServer : _server)?.Listening ?? Task.CompletedTask;
+
+    // Null for a site that dials this one, or that a server here dials.
+    private LeafDial? DialOf(string site)
+    {
+        if (_members is { } members && members.Peers.FirstOrDefault(one => one.Site == site) is { } member)
+            return NatsConfiguration.Dials(members, member) ? new(members, member) : null;
+        var options = _options;
+        return options.Peers.FirstOrDefault(one => one.Site == site) is { } peer && NatsConfiguration.Dials(options, peer)
+            && _server?.Dials(peer) == false
+            ? new(options, peer)
+            : null;
+    }
+
+    private void Route()
+    {
+        lock (_routing)
+        {
+            foreach (var (site, link) in _transports) link.Use(DialOf(site));
+        }
+    }
 
     // No server ends a single leaf connection on request.
     private void MakeAnew(string peer)
@@ -89,9 +130,9 @@ public sealed class NatsMesh : IAsyncDisposable
 
     private bool IsMember(string peer) => _members is { } members && members.Peers.Any(one => one.Site == peer);
 
-    private NatsSignIn SignIn(string peer, bool bulk) =>
+    private NatsSignIn SignIn(string peer, string name, bool bulk) =>
         (IsMember(peer) ? _membersServer : _server)?.Access is { } access
-            ? new NatsSignIn($"nats://127.0.0.1:{access.Port}", NatsAccess.User(peer, bulk), access.Password)
+            ? new NatsSignIn($"nats://127.0.0.1:{access.Port}", NatsAccess.User(name, bulk), access.Password)
             : OperatorsSignIn(_options.NatsUrl ?? throw new InvalidOperationException("the server has not been started"), peer, bulk);
 
     /// <summary>An operator's server has the same accounts; its users are named as ours, with the password of the URL.</summary>
@@ -130,8 +171,8 @@ public sealed class NatsMesh : IAsyncDisposable
     }
 
     /// <summary>
-    /// Takes over other peers, and certificates that were replaced in place. Links that stay are interrupted only when the
-    /// server must be started again: for a site that this one dials, and for one that goes. One call at a time, after the start.
+    /// Takes over other peers, and certificates that were replaced in place. Links that stay are interrupted only where
+    /// <see cref="RunningPeers"/> needs a restart. One call at a time, after the start.
     /// </summary>
     /// <param name="peers">All peers.</param>
     /// <exception cref="IOException">
@@ -155,6 +196,7 @@ public sealed class NatsMesh : IAsyncDisposable
         await SetPeersAsync(peers.Where(peer => !before.Peers.Any(one =>
             one.Site == peer.Site && NatsConfiguration.Dials(before, one) != NatsConfiguration.Dials(after, peer))));
         await SetPeersAsync(peers);
+        Route();
     }
 
     private Task SetPeersAsync(IEnumerable<MeshPeer> peers) => SetAllPeersAsync(peers.Concat(_members?.Peers ?? []));
@@ -232,6 +274,7 @@ public sealed class NatsMesh : IAsyncDisposable
             peer => before?.Peers.FirstOrDefault(one => one.Site == peer.Site) is not { } known
                 || NatsConfiguration.IsSame(peer.Member, known.Member))));
         await SetPeersAsync(_options.Peers);
+        Route();
         await SetDoorsAsync([.. members.Doors.Select(door => door.Id)]);
     }
 

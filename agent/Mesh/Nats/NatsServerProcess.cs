@@ -54,6 +54,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     private readonly PingPace _pace = new();
     private Pings? _pings;
     private volatile MeshOptions _options;
+    private volatile RunningPeers? _running;
     private volatile NatsAccess? _access;
     private volatile bool _restarting;
     private bool _portTaken;
@@ -82,6 +83,12 @@ internal sealed partial class NatsServerProcess : IDisposable
 
     /// <summary>Returns this site's direct links, to which the server's pings are fitted.</summary>
     public Func<IEnumerable<SiteStatus>> Links { get; init; } = static () => [];
+
+    /// <summary>Called when <see cref="Dials"/> may have changed by itself.</summary>
+    public Action DialingChanged { get; init; } = static () => { };
+
+    /// <summary>Whether it dials a peer where that is now, or will when it has started.</summary>
+    public bool Dials(MeshPeer peer) => _running?.Dials(peer, _addresses.In(_options)) ?? NatsConfiguration.IsRemote(_options, peer);
 
     /// <summary>How to sign in; null until the server first started.</summary>
     public NatsAccess? Access => _access;
@@ -121,7 +128,7 @@ internal sealed partial class NatsServerProcess : IDisposable
         while (await timer.WaitForNextTickAsync() && !_stopping.IsSet)
         {
             var wanted = _pace.Next(_options, Links(), Now, out var restarts);
-            if (restarts)
+            if (restarts || IsIdle())
             {
                 _log("no link is up: restarting nats-server so that it dials again", false);
                 KeepQuiet(Quiet);
@@ -131,6 +138,10 @@ internal sealed partial class NatsServerProcess : IDisposable
             if (wanted is not null) await InTurnAsync(() => TryWritePings(wanted) ? SignalReloadAsync() : Task.CompletedTask);
         }
     }
+
+    // A remote that is no longer wanted ends only with the server, so the first moment is taken at which that costs no link.
+    private bool IsIdle() => _running is { } running && running.HasIdleRemote(_addresses.In(_options))
+        && !Links().Any(link => link.State is SiteState.Up or SiteState.Draining && _options.Peers.Any(peer => peer.Site == link.Name));
 
     private bool TryWritePings(Pings wanted)
     {
@@ -161,7 +172,8 @@ internal sealed partial class NatsServerProcess : IDisposable
             while (await timer.WaitForNextTickAsync(_ending.Token))
             {
                 var hasMoved = await _addresses.RefreshAsync(_options);
-                if (hasMoved || await _forgotten.NeedRestartAsync(Now)) Restart();
+                if (_running?.LacksAddress(_addresses.In(_options)) == true || await _forgotten.NeedRestartAsync(Now)) Restart();
+                else if (hasMoved) DialingChanged();
             }
         }
         catch (OperationCanceledException)
@@ -182,7 +194,8 @@ internal sealed partial class NatsServerProcess : IDisposable
                 if (_access is null || _portTaken) _access = new NatsAccess(FreePort(), _password) { NameEnd = _nameEnd };
                 _portTaken = false;
                 _restarting = false;
-                var file = _file = WriteConfiguration(_access);
+                var file = _file = WriteForStart(_access);
+                DialingChanged();
                 Check(file);
                 if (AwaitAddress()) continue;
                 KeepQuiet(Quiet);
@@ -229,21 +242,31 @@ internal sealed partial class NatsServerProcess : IDisposable
         lock (_writing) _quietUntil = Now + time;
     }
 
+    private string WriteForStart(NatsAccess access)
+    {
+        lock (_writing)
+        {
+            _running = new RunningPeers(_addresses.In(_options));
+            return WriteConfiguration(access);
+        }
+    }
+
     // The options are read under the lock, so that no thread puts older ones in the place of newer ones.
     private string WriteConfiguration(NatsAccess access)
     {
         lock (_writing)
         {
             _wroteDebug = _debugs;
-            return WriteConfiguration(_options, access, ConfigurationFile);
+            return WriteConfiguration(_options, _running, access, ConfigurationFile);
         }
     }
 
-    private string WriteConfiguration(MeshOptions options, NatsAccess access, string name)
+    private string WriteConfiguration(MeshOptions options, RunningPeers? running, NatsAccess access, string name)
     {
         lock (_writing)
         {
-            var text = NatsConfiguration.Generate(_addresses.In(options), access, pings: _pings);
+            var text = NatsConfiguration.Generate(
+                _addresses.In(options) with { Former = running?.Former ?? [] }, access, pings: _pings, started: running?.Started);
             return _folder.Write(name, text + (_debugs ? "debug: true\n" : ""));
         }
     }
@@ -271,7 +294,9 @@ internal sealed partial class NatsServerProcess : IDisposable
         process.StandardInput.Close();
         _process = process;
         ProcessId = process.Id;
-        if (_stopping.IsSet) process.Kill();
+
+        // A restart may have been asked for while there was no process to end.
+        if (_stopping.IsSet || _restarting) process.Kill();
         Starts++;
         _log($"nats-server started (process {process.Id})", false);
         _firstStart.TrySetResult();
@@ -297,7 +322,7 @@ internal sealed partial class NatsServerProcess : IDisposable
         if (line.Contains("Reloaded server configuration", StringComparison.Ordinal)) _reloaded?.TrySetResult();
         var now = Now;
         _log(line, false);
-        var options = _addresses.In(_options);
+        var options = _addresses.In(_options) with { Former = _running?.Former ?? [] };
         if (_lines.NewsOf(line, options, now) is { } news) _log(news, true);
         if (ServerLines.ForgottenIn(line, options) is var (site, address)) _forgotten.Note(site, address);
         AskForName(line, now);
@@ -354,18 +379,27 @@ internal sealed partial class NatsServerProcess : IDisposable
     {
         if (_access is not { } access) throw new IOException("nats-server has not been started yet");
         await _addresses.RefreshAsync(options);
-        Check(WriteConfiguration(options, access, ConfigurationFile + ".check"));
-        var restarts = NatsConfiguration.NeedsRestart(_options, options) || _options.Tls != options.Tls;
+        Check(WriteConfiguration(options, null, access, ConfigurationFile + ".check"));
         await InTurnAsync(async () =>
         {
             KeepQuiet(Quiet + TimeSpan.FromMilliseconds(ReloadTimeMaxMs));
+            if (TryTakeOver(options, access)) await SignalReloadAsync();
+            else Restart();
+            KeepQuiet(Quiet);
+        });
+    }
+
+    // False when that takes a restart. The remotes are forgotten at once then, so that the agent does not dial meanwhile.
+    private bool TryTakeOver(MeshOptions options, NatsAccess access)
+    {
+        lock (_writing)
+        {
+            _running = _running?.NeedRestart(_options, options) == false ? _running.After(_options, options) : null;
             _options = options;
 
             // A reload reads the file with which the server was started.
-            if (WriteConfiguration(access) != _file || restarts) Restart();
-            else await SignalReloadAsync();
-            KeepQuiet(Quiet);
-        });
+            return WriteConfiguration(access) == _file && _running is not null;
+        }
     }
 
     /// <summary>Starts the server again, which interrupts every link.</summary>

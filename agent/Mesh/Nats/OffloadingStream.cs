@@ -13,6 +13,9 @@ internal sealed class OffloadingStream : NetworkStream
     {
     }
 
+    /// <summary>Switched off after the handshake by a user whose further work is short.</summary>
+    public bool Offloads { get; set; } = true;
+
     /// <summary>Connects a socket, which stays the caller's.</summary>
     public static async Task<OffloadingStream> ConnectAsync(Socket socket, string host, int port, CancellationToken cancellation)
     {
@@ -27,7 +30,7 @@ internal sealed class OffloadingStream : NetworkStream
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var read = await base.ReadAsync(buffer, cancellationToken);
-        await Task.Yield();
+        if (Offloads) await Task.Yield();
         return read;
     }
 }

@@ -17,13 +17,19 @@ internal sealed record Pings(int Seconds, int Unanswered)
     /// <summary>For links whose heartbeats come this rarely at rest.</summary>
     public static Pings Of(MeshOptions options, TimeSpan heartbeat, bool isSlow = false)
     {
+        var seconds = PeriodOf(options, heartbeat);
+        var patienceS = (isSlow ? Bounds.NatsPatienceS : NatsPingMinS) + (Timeouts.LinkSlackMs / 1000);
+        return new Pings(seconds, (patienceS + seconds - 1) / seconds);
+    }
+
+    /// <summary>The seconds between two pings of such links.</summary>
+    public static int PeriodOf(MeshOptions options, TimeSpan heartbeat)
+    {
         // As with heartbeats at rest, more links must not make more pings.
         var least = Math.Max(NatsPingMinS, options.IsOfMembers ? 2 * (options.Peers.Length / Bounds.HeartbeatsAtRestMax) : 0);
 
         // The pings of two lanes cost more than the heartbeats do.
-        var seconds = Math.Max(least, Math.Min((int)heartbeat.TotalSeconds * 4 / 3, NatsPingMaxS));
-        var patienceS = (isSlow ? Bounds.NatsPatienceS : NatsPingMinS) + (Timeouts.LinkSlackMs / 1000);
-        return new Pings(seconds, (patienceS + seconds - 1) / seconds);
+        return Math.Max(least, Math.Min((int)heartbeat.TotalSeconds * 4 / 3, NatsPingMaxS));
     }
 }
 
@@ -71,7 +77,7 @@ internal sealed class PingPace
         {
             if (!peers.TryGetValue(link.Name, out var peer)) continue;
             if (link.Heartbeat > heartbeat) heartbeat = link.Heartbeat;
-            Note(link, NatsConfiguration.Dials(options, peer), now);
+            Note(link, NatsConfiguration.IsRemote(options, peer), now);
             isFast &= !_up.Contains(link.Name) || link.Delay.TotalMilliseconds < SlowLineMs;
         }
 

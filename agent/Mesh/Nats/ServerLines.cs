@@ -11,6 +11,9 @@ internal sealed class ServerLines
     /// <summary>After which silence a complaint is told again. Longer than nats-server's longest pause between two attempts.</summary>
     public static readonly TimeSpan Silence = TimeSpan.FromMinutes(2);
 
+    /// <summary>What a server tells a leaf node that it refuses.</summary>
+    public const string Unauthorized = "Authorization Violation";
+
     private const int ComplaintsMax = 256;
     private const string Closed = " connection closed: Read Error";
     private const string OfSite = "ccount: LINK_";
@@ -61,12 +64,21 @@ internal sealed class ServerLines
     public string? NewsOf(string line, MeshOptions options, TimeSpan now)
     {
         if (line.Contains("[FTL]", StringComparison.Ordinal)) return line;
+        if (IsOfIdleRemote(line, options)) return null;
         if (line.Contains(Made, StringComparison.Ordinal)) NoteReached(line, options);
         var news = TellsName(line) ? Stranger(line, options)
             : line.Contains(Closed, StringComparison.Ordinal) ? Refusal(line, now)
             : line.Contains("[ERR]", StringComparison.Ordinal) ? Complaint(line, options)
             : null;
         return news is not null && IsNew(news, now) ? news : null;
+    }
+
+    // The server goes on dialing where a site was until it is next started.
+    private static bool IsOfIdleRemote(string line, MeshOptions options)
+    {
+        var address = line.Split(NotReached) is [_, var rest] ? rest.Split('"')[0] : AddressIn(line);
+        return options.Former.Any(peer => NatsConfiguration.IsRemote(options, peer) && IsAt(options, peer, address))
+            && !options.Peers.Any(peer => IsAt(options, peer, address));
     }
 
     // Of a site that was reached before, the agent itself tells that it is away (Neighbours).
@@ -139,11 +151,18 @@ internal sealed class ServerLines
         if ((SiteIn(line) ?? _dialedBy.FirstOrDefault(one => one.Value == connection).Key) is not { } peer) return null;
         var again = _closed.TryGetValue(peer, out var last) && now - last < RefusedWithin;
         _closed[peer] = now;
-        return again
-            ? $"{peer} closes each connection at once, and may be refusing this site's certificate. "
-                + $"Run 'cheops check' here, and read the log at {peer}"
-            : null;
+        return again ? ClosedBy(peer) : null;
     }
+
+    /// <summary>Tells that a site ends each connection at once.</summary>
+    public static string ClosedBy(string site) => $"{site} closes each connection at once, and may be refusing this site's certificate. "
+        + $"Run 'cheops check' here, and read the log at {site}";
+
+    /// <summary>Tells that a site has no account for this one.</summary>
+    public static string RefusedBy(string site, MeshOptions options) => $"{site} refuses this site: " + (options.IsOfMembers
+        ? $"run 'cheops sites' there to see why. If that lists {options.Site}, run 'cheops invite {options.Site} --again' there"
+        : $"CHEOPS_PEERS there does not name {options.Site} or gives it an address to dial, "
+            + $"or {options.Site} must prove its name. Run 'cheops sites' there to see which");
 
     private string? Complaint(string line, MeshOptions options)
     {
@@ -163,13 +182,7 @@ internal sealed class ServerLines
             var address = text[..end];
             var what = text[(end + Connection.Length)..].TrimStart("0123456789".ToCharArray()).TrimStart(' ', '-');
             var dialed = options.Peers.FirstOrDefault(peer => IsAt(options, peer, address));
-            if (dialed is not null && what.Contains("Authorization Violation", StringComparison.Ordinal))
-            {
-                return $"{dialed.Site} refuses this site: " + (options.IsOfMembers
-                    ? $"run 'cheops sites' there to see why. If that lists {options.Site}, run 'cheops invite {options.Site} --again' there"
-                    : $"CHEOPS_PEERS there does not name {options.Site} or gives it an address to dial, "
-                        + $"or {options.Site} must prove its name. Run 'cheops sites' there to see which");
-            }
+            if (dialed is not null && what.Contains(Unauthorized, StringComparison.Ordinal)) return RefusedBy(dialed.Site, options);
 
             // Who has dialed it since with the same name and certificate is no earlier process of this one: that would not hear of it.
             if (dialed is not null && what.Contains("Duplicate Remote LeafNode Connection", StringComparison.Ordinal))
@@ -190,7 +203,6 @@ internal sealed class ServerLines
 
     private static bool IsAt(MeshOptions options, MeshPeer peer, string address)
     {
-        if (peer.Member is { } member) return member.Addresses.Split(',').Contains(address);
         if (!peer.IsDialable) return false;
         var hosts = options.Addresses.TryGetValue(peer.Host!, out var found) ? found.Select(one => one.ToString()) : [peer.Host!];
         return hosts.Any(host => address == $"{host}:{peer.Port}" || address == $"[{host}]:{peer.Port}");

@@ -26,8 +26,8 @@ internal sealed class Heartbeats(
     /// <summary>Whether one end has asked for rare heartbeats, and the other one follows.</summary>
     public bool IsMetered => AgreedMs > Bounds.HeartbeatMs;
 
-    // Both ends come to the same: the longer setting, as far as both follow.
-    private int AgreedMs => _statuses.IsMutual
+    /// <summary>The period at rest on which both ends agree: the longer setting, as far as both follow.</summary>
+    public int AgreedMs => _statuses.IsMutual
         ? Math.Clamp(Math.Max(_own.HeartbeatMs, PeerStatus.HeartbeatMs), Bounds.HeartbeatMs, Math.Min(MostOf(_own), MostOf(PeerStatus)))
         : Bounds.HeartbeatMs;
 

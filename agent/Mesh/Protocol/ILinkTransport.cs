@@ -29,6 +29,13 @@ public interface ILinkTransport
         set { }
     }
 
+    /// <summary>Called at each tick of the link, in its lock.</summary>
+    /// <param name="isUp">Whether the peer is up.</param>
+    /// <param name="heartbeat">How rare the link's heartbeats may be by its settings.</param>
+    void Tick(bool isUp, TimeSpan heartbeat)
+    {
+    }
+
     /// <summary>Begins to deliver. The callbacks must not block; a message's bytes are valid during the call only.</summary>
     /// <param name="receive">Takes a message from the other site's agent, and from nobody else.</param>
     /// <param name="undeliverable">Told the token of a message that surely reached nobody.</param>

@@ -193,6 +193,7 @@ internal sealed class LinkSession
             BulkProof.Repeat(now);
             window.Age(now);
             _transport.Delay = TimeSpan.FromMicroseconds(_liveness.DelayUs);
+            _transport.Tick(_liveness.IsUp, TimeSpan.FromMilliseconds(Beats.AgreedMs));
             if (PeerPaces && Queues.WaitedUs(now) / 1000 is >= Bounds.LinkTickMs and var waitedMs)
                 Write(LinkLane.Control, new Frame { Kind = FrameKind.Backlog, Offset = (ulong)waitedMs }, now);
         }

@@ -119,14 +119,14 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
     }
 
     // Right after a cut a stream may fail, or be refused because the site is known as down: never hang, and soon succeed.
-    private static async Task AnyStreamGoesAsync(MeshNode from)
+    private static async Task AnyStreamGoesAsync(MeshNode from, string to = "Site2")
     {
         var end = DateTime.UtcNow + Wait.Max;
         while (true)
         {
             try
             {
-                Assert.True(await RoundTripAsync(from, "Site2", 300_000));
+                Assert.True(await RoundTripAsync(from, to, 300_000));
                 return;
             }
             catch (LinkException) when (DateTime.UtcNow < end)
@@ -196,6 +196,72 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
         await Until(
             () => StatusOf(nodes["Site1"], "Site3").State == SiteState.Up && StatusOf(nodes["Site3"], "Site1").State == SiteState.Up,
             "it is back");
+    }
+
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site4")]
+    public async Task A_stream_outlives_a_neighbour_that_is_removed_and_comes_back(string neighbour)
+    {
+        string[] all = [neighbour, "Site2", "Site3"];
+        var nodes = await StartUpAsync(EchoAsync, all);
+        await WithOpenStreamAsync(async () =>
+        {
+            await ReloadAsync("Site3", "Site2", "Site3");
+            await Until(() => StatusOf(nodes[neighbour], "Site3").State == SiteState.Down, "the one that was cut off knows", Told);
+            await ReloadAsync("Site3", all);
+            await LinkedAsync(neighbour);
+        });
+    }
+
+    [Fact]
+    public async Task A_stream_outlives_a_site_to_dial_that_joins_and_one_that_moves()
+    {
+        await StartUpAsync(EchoAsync, "Site1", "Site2", "Site3");
+        await WithOpenStreamAsync(async () =>
+        {
+            await StopAsync("Site1");
+            _ports.Remove("Site1");
+            foreach (var site in (string[])["Site0", "Site1"])
+            {
+                var mesh = Make(Options(site, [site, "Site3"]));
+                mesh.Node.StreamHandler = EchoAsync;
+                await mesh.StartAsync();
+            }
+
+            await ReloadAsync("Site3", "Site0", "Site1", "Site2", "Site3");
+            await LinkedAsync("Site0");
+            await LinkedAsync("Site1");
+        });
+
+        // The server that starts next dials them all, and the agent none.
+        using (var server = Process.GetProcessById(_meshes["Site3"].ServerProcessId!.Value)) server.Kill();
+        await Until(() => _meshes["Site3"].ServerStarts == 2, "the server is started again");
+        await Until(() => _lines.Any(line => line.Contains("Site3: ", StringComparison.Ordinal)
+            && line.Contains("created for account: LINK_Site0", StringComparison.Ordinal)), "the server dials", Told);
+        await AnyStreamGoesAsync(_meshes["Site3"].Node, "Site0");
+    }
+
+    private async Task WithOpenStreamAsync(Func<Task> change)
+    {
+        await using var kept = _meshes["Site3"].Node.OpenStream("Site2", new StreamOpening { Service = "echo" });
+        await kept.Output.WriteAsync("x"u8.ToArray());
+        kept.Input.AdvanceTo((await kept.Input.ReadAsync()).Buffer.End);
+        await change();
+        await kept.Output.WriteAsync("after"u8.ToArray());
+        await kept.CompleteOutputAsync();
+        Assert.Equal("after", Encoding.ASCII.GetString(await ReadAllAsync(kept)));
+        Assert.Equal(1, _meshes["Site3"].ServerStarts);
+    }
+
+    private async Task LinkedAsync(string neighbour)
+    {
+        var (here, there) = (_meshes["Site3"].Node, _meshes[neighbour].Node);
+        await Until(
+            () => StatusOf(here, neighbour).State == SiteState.Up && StatusOf(there, "Site3").State == SiteState.Up,
+            "they are linked", Told);
+        await AnyStreamGoesAsync(here, neighbour);
+        await AnyStreamGoesAsync(there, "Site3");
     }
 
     [Fact]

@@ -167,7 +167,7 @@ public sealed class FewMembersTests
     }
 
     [Fact]
-    public async Task A_neighbour_that_goes_elsewhere_costs_no_restart_and_one_that_is_removed_does()
+    public async Task A_neighbour_that_goes_elsewhere_or_is_removed_costs_no_restart_and_is_not_let_in_again()
     {
         await using var sites = new FewMembers(2, [.. Enumerable.Range(1, 8).Select(number => $"Site{number}")]);
         var (first, last) = (sites.Of("Site1"), sites["Site8"].State!);
@@ -183,11 +183,30 @@ public sealed class FewMembersTests
         await TellAsync(11, "");
         await sites.UntilAsync("the link is given up", () => first.Peers.EndsWith("Site6", StringComparison.Ordinal));
         var apart = first.Applied!;
-        Assert.False(NatsConfiguration.NeedsRestart(linked, apart));
+        var running = new RunningPeers(linked);
+        Assert.False(running.NeedRestart(linked, apart));
 
         await first.Members.RemoveAsync("Site8", "");
-        Assert.True(NatsConfiguration.NeedsRestart(apart, first.Applied!));
-        Assert.DoesNotContain("LINK_Site8", NatsConfiguration.Generate(first.Applied!, new NatsAccess(1, "")), StringComparison.Ordinal);
+        running = running.After(linked, apart);
+        Assert.False(running.NeedRestart(apart, first.Applied!));
+        var lines = NatsConfiguration.Generate(first.Applied! with { Former = running.Former }, new NatsAccess(1, "")).Split('\n');
+        Assert.DoesNotContain("LEAFNODE", lines.Single(line => line.Contains("LINK_Site8", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_newcomer_keeps_its_invitation_across_a_restart_until_a_link_has_held()
+    {
+        await using var sites = new FewMembers("Site1");
+        await sites.StartAsync();
+        var line = await sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), []);
+        await sites.JoinAsync(line);
+        await sites.PassAsync(TimeSpan.FromSeconds(10));
+        await sites.Of("Site2").RestartAsync();
+        Assert.Equal(line.Text(), sites["Site2"].State!.FirstLine!.Text());
+
+        await sites.UntilAsync("the invitation is forgotten", () => sites["Site2"].State!.FirstLine is null);
+        await sites.Of("Site2").RestartAsync();
+        Assert.Null(sites["Site2"].State!.FirstLine);
     }
 
     [Fact]

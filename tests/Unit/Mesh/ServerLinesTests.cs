@@ -101,8 +101,7 @@ public sealed class ServerLinesTests
         };
         Assert.Contains(
             "Site1 refuses this site: run 'cheops sites' there to see why. If that lists Site3, run 'cheops invite Site3 --again' there",
-            _lines.NewsOf("[ERR] 10.0.0.1:7422 - lid:10 - Leafnode Error 'Authorization Violation'", members, TimeSpan.Zero),
-            StringComparison.Ordinal);
+            ServerLines.RefusedBy("Site1", members), StringComparison.Ordinal);
         string? Refused(string its) => _lines.NewsOf(
             $"[DBG] 10.0.0.9:54668 - lid:42 - User in cert [\"CN={MemberLink.NameOf(its, bulk: true)}\"], not found", members,
             TimeSpan.Zero);
