@@ -57,6 +57,7 @@ internal sealed partial class AgentMembership : IDisposable
             Missing = () => SiteMesh.Missing(settings(), Programs.SearchPath),
             Port = () => mesh.MembersPort,
             Measure = Distance.ToAsync,
+            AskAgain = (state, line, cancellation) => Joining.AskAgainAsync(state, line, context.Time, cancellation),
             Deadlines = deadlines,
             Time = context.Time,
             Warn = warn,

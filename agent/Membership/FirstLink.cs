@@ -30,8 +30,7 @@ internal sealed class FirstLink(MembersParts parts, KeptMembership kept, Func<Jo
         var (upMs, downMs, pauseMs) = (0, 0, EagerPauses.MinMs);
         while (upMs < HeldMs)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), parts.Time, closing)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), parts.Time, closing).IgnoringErrors();
             if (closing.IsCancellationRequested || kept.State is not { } state || state.FirstLine?.Id != line.Id) return;
 
             // The door has ended with the key that gave it.
@@ -64,7 +63,7 @@ internal sealed class FirstLink(MembersParts parts, KeptMembership kept, Func<Jo
         if (state.Distrust.Has(line.InviterKey) || state.Distrust.Has(state.Own.Key)) return false;
         try
         {
-            var welcome = await Joining.AskAgainAsync(state, line, parts.Time, closing);
+            var welcome = await parts.AskAgain(state, line, closing);
             if (kept.State is not { } now || IsLinked(now, line) || now.Distrust != state.Distrust) return true;
             if (!IsStranded(now, kept.NeighbourhoodOf(now), welcome, line.InviterKey)) return true;
             await enterAgain(line);

@@ -38,6 +38,7 @@ internal sealed class MemberFiles(string directory)
         {
             IsOfMembers = true,
             Site = own.Site,
+            Key = own.Key,
             Directory = directory,
             Peers = [.. neighbours.Select(other => new MeshPeer(other.Site, null, 0)
             {

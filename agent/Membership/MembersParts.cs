@@ -1,4 +1,5 @@
 using System.Net;
+using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Relaying;
 using Cheops.Agent.Support;
@@ -54,6 +55,9 @@ internal sealed class MembersParts
 
     /// <summary>Measures the round trip to <c>host:port</c>; null when nobody answers there.</summary>
     public required Func<string, CancellationToken, Task<TimeSpan?>> Measure { get; init; }
+
+    /// <summary>Asks the inviting site for this site's welcome again: <see cref="Joining.AskAgainAsync"/>.</summary>
+    public required Func<MemberState, JoinLine, CancellationToken, Task<Welcome>> AskAgain { get; init; }
 
     /// <summary>Where time is counted.</summary>
     public required Deadlines Deadlines { get; init; }

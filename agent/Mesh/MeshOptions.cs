@@ -64,6 +64,9 @@ public sealed record MeshOptions
     /// <summary>Whether it is the mesh of invited sites, whose server stands beside that of the sites that settings name.</summary>
     public bool IsOfMembers { get; init; }
 
+    /// <summary>This site's key among invited sites.</summary>
+    public string Key { get; init; } = "";
+
     /// <summary>Where invited sites are told to dial this one again, <c>host:port</c>; null for where they did.</summary>
     public string? Advertise { get; init; }
 

@@ -19,7 +19,9 @@ public sealed class ChangingNeighbourTests() : HostsTest(3)
             listener = socket.create_server(('127.0.0.1', 8082))
             while True:
                 with listener.accept()[0] as one:
-                    if b'/slow' not in one.recv(9999): continue
+                    try:
+                        if b'/slow' not in one.recv(9999): continue
+                    except OSError: continue
                     one.sendall(b'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n')
                     open('{end}.begun', 'w').close()
                     while not os.path.exists('{end}'): one.sendall(b'1\r\n.\r\n'); time.sleep(0.1)

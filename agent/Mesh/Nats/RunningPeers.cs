@@ -37,9 +37,10 @@ internal sealed record RunningPeers(MeshOptions Started)
         peer => Dials(peer, now) && now.Addresses.ContainsKey(peer.Host!) && !Started.Addresses.ContainsKey(peer.Host!));
 
     /// <summary>Whether other options take a restart, which interrupts every link through the server.</summary>
+    /// <remarks>Whoever has this site's former key may have given itself a neighbour's certificate, and be connected with it.</remarks>
     public bool NeedRestart(MeshOptions before, MeshOptions after) =>
         Started.Advertise != after.Advertise || !Equals(Started.Listen, after.Listen) || Started.Tls != after.Tls
-        || Former.Length > FormerMax
+        || Started.Key != after.Key || Former.Length > FormerMax
         || after.Peers.Any(peer => peer.Member is { } member ? HasNewKey(before, peer.Site, member) : IsMisfit(before, after, peer));
 
     // An agent up to 0.3.0 that has renewed its keys dials anew only when its connections end.

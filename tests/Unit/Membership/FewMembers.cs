@@ -137,6 +137,11 @@ internal sealed class FewMembers : IAsyncDisposable
                 AllLinked = all._allLinked,
                 Apply = options => Task.FromResult(Applied = options),
                 Measure = (address, _) => Measure(address),
+                AskAgain = (_, line, _) =>
+                {
+                    AskedAgain.Add(line.Id);
+                    return Task.FromException<Welcome>(new IOException("not reached"));
+                },
                 Know = sites => Occasional = [.. sites.Select(site => site.Told)],
                 Missing = () => null,
                 Port = () => "",
@@ -189,6 +194,9 @@ internal sealed class FewMembers : IAsyncDisposable
 
         /// <summary>The addresses at which it finds a member that asks; null when it gives no answer.</summary>
         public Func<string[]>? Probes { get; set; }
+
+        /// <summary>The invitations with which it has asked for its welcome again.</summary>
+        public List<string> AskedAgain { get; } = [];
 
         public HashSet<string> Named { get; } = [];
 

@@ -203,7 +203,11 @@ public sealed class FewMembersTests
         await sites.PassAsync(TimeSpan.FromSeconds(10));
         await sites.Of("Site2").RestartAsync();
         Assert.Equal(line.Text(), sites["Site2"].State!.FirstLine!.Text());
+        Assert.Empty(sites.Of("Site2").AskedAgain);
 
+        sites.Away.Add("Site1");
+        await sites.UntilAsync("it asks for its welcome again", () => sites.Of("Site2").AskedAgain.Contains(line.Id));
+        sites.Away.Clear();
         await sites.UntilAsync("the invitation is forgotten", () => sites["Site2"].State!.FirstLine is null);
         await sites.Of("Site2").RestartAsync();
         Assert.Null(sites["Site2"].State!.FirstLine);

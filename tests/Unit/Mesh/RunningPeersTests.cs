@@ -43,6 +43,10 @@ public sealed class RunningPeersTests
     }
 
     [Fact]
+    public void New_keys_of_this_site_end_all_connections_that_the_former_ones_let_in() =>
+        Assert.True(_running.NeedRestart(Options, Options with { Key = "new" }));
+
+    [Fact]
     public void Only_the_key_and_a_bar_decide_in_which_account_an_invited_site_is_heard()
     {
         var link = new MemberLink(new string('a', 64), "10.0.0.1:7422", null);
