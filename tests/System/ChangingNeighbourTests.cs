@@ -44,7 +44,7 @@ public sealed class ChangingNeighbourTests() : HostsTest(3)
         foreach (var host in (int[])[server, client])
             await Wait.UntilAsync($"Site{host} finds it again", () => RespondsAsync(host, $"Site{third}"), more: () => _agents[host]!.Log);
         await AllLinkedAsync(3);
-        (await CheopsAsync(server, "sites", "remove", $"Site{third}")).Succeeded();
+        (await CheopsAsync(server, "sites", "remove", $"Site{third}", "--force")).Succeeded();
         await SeesAsync(server, $"Site{client} up");
         await SeesAsync(client, $"Site{server} up");
         await SeesAsync(third, "");

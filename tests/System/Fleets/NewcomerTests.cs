@@ -38,16 +38,18 @@ public sealed class NewcomerTests : Chain
     }
 
     [Fact]
-    public async Task ASiteThatHasJoinedAndNeverRunGetsAnOrderedChangeWithItsUsersToken()
+    public async Task ASiteThatHasJoinedAndNeverRunGetsItsUsersTokenWithoutTheSiteWhereTheChangeEntered()
     {
         await Office.EndAsync();
         await Open(Office).StartAsync();
-        await JoinAsync(Open(NewSite("shop-2", await RunAsync(Office, "invite", "shop-2"))));
+        var other = await JoinAsync(Open(NewSite("shop-2", await RunAsync(Office, "invite", "shop-2"))));
         var boxed = Open(NewSite("shop-1"));
         At(boxed).Tokens = new() { ["secret"] = "ann" };
         await RunAsync(boxed, "join", await RunAsync(Office, "invite", "shop-1"));
 
-        await ExpectAsync(201, Office, "POST", "/v1/items", "office & shop-1 & shop-2", """{"name":"tea"}""", "secret");
+        await ExpectAsync(201, Office, "POST", "/v1/items", "each(here &~ everywhere)", """{"name":"tea"}""", "secret");
+        await UntilAsync("the other shop has it", () => At(other).Things.ContainsKey("/v1/items/tea"));
+        await Office.EndAsync();
         await boxed.StartAsync();
         await UntilAsync("the box gets it", () => At(boxed).Things.ContainsKey("/v1/items/tea"));
         Assert.Equal(["POST /v1/items ann"], At(boxed).Writes);
