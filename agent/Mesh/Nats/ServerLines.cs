@@ -67,7 +67,7 @@ internal sealed class ServerLines
         if (IsOfIdleRemote(line, options)) return null;
         if (line.Contains(Made, StringComparison.Ordinal)) NoteReached(line, options);
         var news = TellsName(line) ? Stranger(line, options)
-            : line.Contains(Closed, StringComparison.Ordinal) ? Refusal(line, now)
+            : !options.IsOfMembers && line.Contains(Closed, StringComparison.Ordinal) ? Refusal(line, now)
             : line.Contains("[ERR]", StringComparison.Ordinal) ? Complaint(line, options)
             : null;
         return news is not null && IsNew(news, now) ? news : null;
