@@ -24,6 +24,7 @@ internal static class SiteInfos
             Services = Sorted(site.Services),
             Disk = site.Disk != DiskState.Working && site.State is SiteState.Up or SiteState.Draining ? site.Disk.Name() : null,
             NotAnswering = Omitted.IfEmpty(Sorted(site.Troubles)),
+            WithoutInstance = site.WithoutInstance.IsEmpty ? null : [.. site.WithoutInstance],
             AgentVersion = Omitted.IfEmpty(site.AgentVersion),
         };
         if (!site.IsSelf) AddLink(info, site, now);

@@ -81,6 +81,12 @@ internal sealed class Call : IForClient, ITimed
     /// <param name="problem">Why; null when the client is gone.</param>
     public Call(Exchange exchange, Problem? problem) => (_exchange, Problem) = (exchange, problem);
 
+    /// <summary>A call that is not sent, since its service is known not to respond.</summary>
+    public static Call PassedOver(Exchange exchange, string reason) => new(exchange, CallProblems.Unreachable(reason)) { WasLeft = true };
+
+    /// <summary>Whether this agent has passed the place over, or has stopped waiting for it. The place might still respond.</summary>
+    public bool WasLeft { get; private set; }
+
     /// <summary>What the request's head becomes for this place.</summary>
     public HeadEdits Edits { get; } = new();
 
@@ -132,8 +138,20 @@ internal sealed class Call : IForClient, ITimed
     {
         Problem = CallProblems.Of(failure, service, _connection!, _bodyRefusal);
         Outcome = _connection!.Error is LinkException { NothingExecuted: true } ? AttemptOutcome.NotReached : AttemptOutcome.Lost;
+        return Close();
+    }
+
+    /// <summary>It was sent, and its answer is awaited no longer.</summary>
+    public Call Left(string reason)
+    {
+        (Problem, Outcome, WasLeft) = (CallProblems.Late(reason), AttemptOutcome.Lost, true);
+        return Close();
+    }
+
+    private Call Close()
+    {
         Detach();
-        _ = _connection.CloseAsync();
+        _ = _connection!.CloseAsync();
         return this;
     }
 

@@ -25,14 +25,17 @@ internal static class CallProblems
         RetrySafe = true,
     };
 
-    public static Problem NotConnected(string site, string service, IOException error) => new()
+    public static Problem NotConnected(string site, string service, IOException error) => Unreachable(
+        $"{service} at {site}" is var place && error.Message.StartsWith(place, StringComparison.Ordinal)
+            ? error.Message
+            : $"{place}: {error.Message}");
+
+    public static Problem Unreachable(string detail) => new()
     {
         Kind = "service-unreachable",
         Title = "The service does not respond",
         Status = 503,
-        Detail = $"{service} at {site}" is var place && error.Message.StartsWith(place, StringComparison.Ordinal)
-            ? error.Message
-            : $"{place}: {error.Message}",
+        Detail = detail,
         Stage = Stage.Connect,
         RetrySafe = true,
     };
@@ -73,6 +76,8 @@ internal static class CallProblems
     public static Problem Lost() => Begun(
         "answer-lost", "The response was lost", 502, "a site may have executed the request, but its response was lost", Stage.Forward);
 
+    public static Problem Late(string detail) => Begun("answer-late", "The service did not respond in time", 504, detail, Stage.Respond);
+
     /// <summary>How an exchange failed that was begun.</summary>
     public static Problem? Of(CallFailure failure, string service, UpstreamConnection connection, HttpRefusal bodyRefusal) => failure switch
     {
@@ -80,9 +85,7 @@ internal static class CallProblems
         _ when connection.Error is LinkException link => NotForwarded(link),
         _ when connection.Error is { } error && DiskErrors.IsOfDisk(error) => Problems.OfDisk(error),
         CallFailure.BodyRefused => BodyRefused(bodyRefusal),
-        CallFailure.AnswerLate => Begun(
-            "answer-late", "The service did not respond in time", 504,
-                $"{service} did not respond within {Bounds.ResponseTimeMaxMs / 1000} s", Stage.Respond),
+        CallFailure.AnswerLate => Late($"{service} did not respond within {Bounds.ResponseTimeMaxMs / 1000} s"),
         CallFailure.AnswerInvalid => Begun(
             "answer-invalid", "The service's response is not valid HTTP", 502, $"{service}: {connection.Detail}", Stage.Respond),
         _ => Begun("answer-lost", "The service's response was lost", 502, $"{service}: {connection.Detail}", Stage.Respond),

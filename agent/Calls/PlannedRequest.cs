@@ -92,6 +92,9 @@ internal readonly struct PlannedRequest
     /// <summary>What a place is asked instead of what the client asks; null for the request itself.</summary>
     public Question? Question { get; init; }
 
+    /// <summary>When a site is left for the scope's next alternative; null for never.</summary>
+    public Impatience? Impatience { get; init; }
+
     /// <summary>The body from its start, for one sending.</summary>
     public BodySource OpenBody()
     {

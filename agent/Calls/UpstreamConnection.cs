@@ -85,6 +85,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     /// <summary>Whether the whole request was sent.</summary>
     internal bool IsSent
     {
+        get => _sent;
         set => _sent = value;
     }
 

@@ -98,7 +98,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         return exchange.SignedIn is { } client
             ? AcquireOwnAsync(
                 OwnConnection.Of(client, this, asFrontProxy), asFrontProxy, fresh, mayWait: exchange.Origin.SignedIn is not null)
-            : AcquireAsync(asFrontProxy, fresh, onlyOnce);
+            : AcquireAsync(asFrontProxy, fresh, onlyOnce, request.Impatience);
     }
 
     // Once a client has signed in connections, each of its requests is on its own: a service may take any for a part of that.
@@ -138,7 +138,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         }
     }
 
-    private ValueTask<UpstreamConnection> AcquireAsync(bool asFrontProxy, bool fresh, bool onlyOnce)
+    private ValueTask<UpstreamConnection> AcquireAsync(bool asFrontProxy, bool fresh, bool onlyOnce, Impatience? impatience = null)
     {
         if (!fresh && TryTake(asFrontProxy, onlyOnce) is { } waiting)
         {
@@ -146,7 +146,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
             return new(waiting);
         }
 
-        return OpenAsync(asFrontProxy);
+        return OpenAsync(asFrontProxy, impatience?.ConnectTimeMaxMs ?? Bounds.ConnectTimeMaxMs);
     }
 
     private UpstreamConnection? TryTake(bool asFrontProxy, bool onlyOnce)
@@ -171,9 +171,9 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         }
     }
 
-    private async ValueTask<UpstreamConnection> OpenAsync(bool asFrontProxy)
+    private async ValueTask<UpstreamConnection> OpenAsync(bool asFrontProxy, int timeMaxMs = Bounds.ConnectTimeMaxMs)
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.ConnectTimeMaxMs), _time);
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(timeMaxMs), _time);
         var batch = Heads.Begin();
         Channel? channel = null;
         try
@@ -185,7 +185,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         catch (OperationCanceledException e)
         {
             Interlocked.Increment(ref _failed);
-            throw new IOException($"the service did not accept a connection within {Bounds.ConnectTimeMaxMs / 1000} s", e);
+            throw new IOException($"the service did not accept a connection within {timeMaxMs / 1000} s", e);
         }
         catch (IOException)
         {

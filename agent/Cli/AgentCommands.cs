@@ -131,7 +131,7 @@ internal static class AgentCommands
     {
         var rows = settings.Services.Select(service => new[]
         {
-            service.Name, string.Join(", ", service.Listen) + (service.Tls is null ? "" : " (TLS)"), service.Upstream.ToString(),
+            service.Name, string.Join(", ", service.Listen) + (service.Tls is null ? "" : " (TLS)"), service.InstanceText,
         }).ToArray();
         var named = settings with
         {
@@ -144,20 +144,24 @@ internal static class AgentCommands
             .Select(service => $"{service.Name}: creates without a scope get {string.Join(", ", service.DefaultScopes)}\n"));
         var scoped = string.Concat(settings.Services.SelectMany(service => service.ScopedListeners.Select(one =>
             $"{service.Name}: requests at {one.Address}{(service.Tls is null ? "" : " (TLS)")} have the scope {one.Scope}\n")));
+        var elsewhere = string.Concat(settings.WithoutInstance.Select(static name =>
+            $"{name}: without a scope, reads go to the nearest site that offers it, and writes to the only one\n"));
+        var tries = string.Concat(settings.Services.Where(static service => service.FailOverAfter is not null)
+            .Select(static one => $"{one.Name}: failover leaves a site after {Proto.WrittenTime.Of(one.FailOverAfter!.Value)}\n"));
         var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback)
             ? ""
             : $"trusted proxies: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
         var table = TextTable.Format(["SERVICE", "LISTEN", "INSTANCE"], rows);
         var traces = settings.Tracing is { } tracing ? $"traces are exported to {tracing.Url}\n" : "";
-        return $"site {settings.Site}: the settings are valid\n{table}{links}\n{paths}{scoped}{defaults}{proxies}{traces}"
-            + PolicyOf(settings);
+        return $"site {settings.Site}: the settings are valid\n{table}{links}\n{elsewhere}{paths}{scoped}{defaults}{tries}"
+            + proxies + traces + PolicyOf(settings);
     }
 
     // Each service has a line, since a variable with a suffix may leave one open.
     private static string PolicyOf(AgentSettings settings)
     {
         var (policy, text) = (settings.Policy, "");
-        foreach (var service in settings.Services)
+        foreach (var service in settings.Offered)
         {
             if (policy.Narrows) text += $"{service.Name}: {policy.Describe(service.Name)}\n";
             if (policy.Prefixed.Contains(service.Name)) text += $"{service.Name}: asserted users of other sites are cheops:SITE:NAME\n";

@@ -72,7 +72,10 @@ internal static class ExplainCommand
         var profiles = ProfileLoader.Load(settings.Profiles, out mistakes);
         if (!mistakes.IsEmpty) return invocation.Fail(ExitCode.Mistake, string.Join("; ", mistakes));
         var planner = new Planner(
-            settings.Site, settings.Services.Select(one => one.Name).Concat(profiles.ServiceNames), EmptyReplicantIndex.Instance);
+            settings.Site, settings.Services.Select(one => one.Name).Concat(profiles.ServiceNames), EmptyReplicantIndex.Instance)
+        {
+            FailOverAfter = settings.FailOverAfterOf,
+        };
         var explained = ScopeExplanation.Explain(scope, service, planner, SitesOf(settings), invocation.Context.Time.GetUtcNow(),
             isLive: false, profiles.For(service), settings.DefaultScopesOf(service));
         invocation.Out.Write(invocation.WantsJson ? explained.Json + "\n" : explained.Text);
@@ -86,7 +89,8 @@ internal static class ExplainCommand
             Name = settings.Site,
             IsSelf = true,
             State = SiteState.Up,
-            Services = settings.Services.ToImmutableDictionary(one => one.Name, _ => ""),
+            Services = settings.Offered.ToImmutableDictionary(one => one.Name, _ => ""),
+            WithoutInstance = settings.WithoutInstance,
         },
         .. settings.Mesh.Peers.Select(peer => new SiteStatus { Name = peer.Site, State = SiteState.Unknown }),
     ];

@@ -91,7 +91,8 @@ internal static class SitesCommand
     private static string ServicesOf(SiteInfo site, bool withVersions)
     {
         var services = site.Services.Keys
-            .Select(name => withVersions && site.Services[name] is { Length: > 0 } version ? $"{name} {version}" : name);
+            .Select(name => withVersions && site.Services[name] is { Length: > 0 } version ? $"{name} {version}" : name)
+            .Concat((site.WithoutInstance ?? []).Select(static name => $"{name} (no instance)"));
         return string.Join(", ", services) is { Length: > 0 } list ? list : "-";
     }
 

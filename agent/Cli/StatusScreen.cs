@@ -64,7 +64,8 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
     {
         if (!site.Self && site.State != "up") return "-";
         var down = (site.NotAnswering ?? []).Keys;
-        var names = site.Services.Keys.Except(down).Concat(down.Select(static name => $"{name} (down)"));
+        var names = site.Services.Keys.Except(down).Concat(down.Select(static name => $"{name} (down)"))
+            .Concat((site.WithoutInstance ?? []).Select(static name => $"{name} (no instance)"));
         return new(string.Join(", ", names) is { Length: > 0 } all ? all : "-", down.Count > 0 ? Style.Error : Style.Plain);
     }
 

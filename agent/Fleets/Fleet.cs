@@ -108,6 +108,9 @@ internal sealed class Fleet
 
     public bool Matches(string site) => _parts.Labels.Of(site).Include(_head.Labels);
 
+    /// <summary>Whether this site applies the editions. One that merely lacks the service does, and reports that as a failure.</summary>
+    public bool IsFollowedHere => Matches(_parts.Site) && !_parts.Links.Lacks(_parts.Site, _head.Service);
+
     public bool MayHaveContents(string site) => _parts.Trust.IsAdmin(site)
         || (site == _parts.Site ? Matches(site) || _author is not null : Matches(site) && !_parts.Labels.AreVoid(site));
 

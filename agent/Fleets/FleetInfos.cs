@@ -56,7 +56,7 @@ internal static class FleetInfos
                 : FleetInfo.Halted,
             Reason = isStopped ? fleet.WhyNoAuthor : WhyHalted(head),
             Conflicts = fleet.LostWrites.All.Length,
-            Here = progress.State == FollowState.NotHeard && !fleet.Matches(parts.Site) && !isStopped ? null : new()
+            Here = progress.State == FollowState.NotHeard && !fleet.IsFollowedHere && !isStopped ? null : new()
             {
                 Site = parts.Site,
                 State = progress.State == FollowState.NotHeard ? "waiting" : WordFor(progress.State),

@@ -81,7 +81,7 @@ internal sealed class Follower
         var (head, author) = (_fleet.Head, _fleet.Author);
 
         // An author that has ended before its first edition has nothing to be ready for.
-        if (author is null && (!_fleet.Matches(_parts.Site) || Target().IsNone || IsAbandoned))
+        if (author is null && (!_fleet.IsFollowedHere || Target().IsNone || IsAbandoned))
         {
             foreach (var held in Progress.State == FollowState.NotHeard ? [] : _fleet.Holdings.All.Where(static one => one.Exists))
                 _parts.Resources.Release(head, held);
@@ -175,7 +175,7 @@ internal sealed class Follower
         foreach (var step in steps)
         {
             _parts.Closing.ThrowIfCancellationRequested();
-            if (_fleet.Author is null && (!_fleet.Matches(_parts.Site) || (head != _fleet.Head && Target() != begun)))
+            if (_fleet.Author is null && (!_fleet.IsFollowedHere || (head != _fleet.Head && Target() != begun)))
                 return new(StepState.Waiting, "a newer edition has arrived");
 
             var startsRun = step.Kind == FollowStepKind.Write && step.Entry.Is(EntryMarks.Run)

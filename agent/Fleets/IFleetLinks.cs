@@ -55,6 +55,9 @@ internal interface IFleetLinks
     /// <summary>The neighbours that have said that they are linked with a site. The hint may be outdated.</summary>
     IEnumerable<string> Between(string site);
 
+    /// <summary>Whether a site is known not to offer a service. This site lacks only what its settings give no instance.</summary>
+    bool Lacks(string site, string service) => false;
+
     void Announce(long digest);
 
     /// <summary>Calls a site. One that is no neighbour gets a link on demand.</summary>

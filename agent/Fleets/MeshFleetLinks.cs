@@ -47,6 +47,10 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
             .OrderBy(between => mesh.Sites.Named(between)?.IsUpAndWritable != true);
 
     /// <inheritdoc/>
+    public bool Lacks(string site, string service) =>
+        mesh.Sites.Named(site) is { } known && (known.IsSelf ? known.WithoutInstance.Contains(service) : !known.MayOffer(service));
+
+    /// <inheritdoc/>
     public void Announce(long digest) => mesh.Announce(digests => digests with { Fleets = digest });
 
     /// <inheritdoc/>

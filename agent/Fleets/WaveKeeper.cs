@@ -74,13 +74,15 @@ internal sealed class WaveKeeper
         return taken;
     }
 
-    /// <summary>The matching sites but the author, by their names.</summary>
+    /// <summary>The matching sites but the author, by their names. One without an instance reports nothing, and is left out.</summary>
     public List<WaveSite> Sites(Head head) =>
     [
         .. from site in _parts.Trust.Members.Order(StringComparer.Ordinal)
            let labels = _parts.Labels.Of(site)
            where site != _parts.Site && labels.Include(head.Labels)
-           select Judge(new(site, Head.WaveOf(labels), FollowState.NotHeard), head),
+           let judged = Judge(new(site, Head.WaveOf(labels), FollowState.NotHeard), head)
+           where judged.State != FollowState.NotHeard || !_parts.Links.Lacks(site, head.Service)
+           select judged,
     ];
 
     /// <summary>Signs the heads that the reports call for.</summary>

@@ -45,6 +45,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private readonly Deadlines _deadlines;
     private readonly ProfileSet _profiles;
     private readonly FrozenDictionary<string, LocalService> _services;
+    private readonly FrozenDictionary<string, InterceptionCounters> _served;
     private readonly FrozenDictionary<string, ServiceConnector> _connectors;
     private readonly NamedPeers _named;
     private readonly NatsMesh _mesh;
@@ -90,19 +91,17 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var policy = _settings.Policy with { StandIns = StandInSettings.Read(_settings, _profiles) };
         _secrets = new SiteSecrets(context.Data, context.Credentials);
         _deadlines = new Deadlines(context.Time);
-        _connectors = _settings.Services.ToFrozenDictionary(service => service.Name, service => new ServiceConnector(service));
-        _services = _settings.Services.ToFrozenDictionary(
+        _served = _settings.Services.ToFrozenDictionary(service => service.Name, _ => new InterceptionCounters());
+        _connectors = _settings.Offered.ToFrozenDictionary(service => service.Name, service => new ServiceConnector(service));
+        _services = _settings.Offered.ToFrozenDictionary(
             service => service.Name,
             service => new LocalService(
                 service.Name,
                 _profiles.For(service.Name),
                 new UpstreamPool(_connectors[service.Name].ConnectAsync, _deadlines, context.Time)
                 {
-                    DefaultHost = Encoding.ASCII.GetBytes(HostPort.Print(service.Upstream.Host, service.Upstream.Port)),
-                })
-            {
-                TakesPathScopes = service.TakesPathScopes,
-            });
+                    DefaultHost = Encoding.ASCII.GetBytes(HostPort.Print(service.Upstream!.Host, service.Upstream.Port)),
+                }));
         _calls = new CallCounters(context.Time);
         _named = new NamedPeers(_settings, context.Data, Warn);
         var meshOptions = SiteMesh.OptionsOf(_settings, context.Data.PathOf("nats"), context.Data.Incarnation);
@@ -119,10 +118,13 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _loans = new LoanKeeper(context.Data, "loans", Warn);
         _lent = new LoanKeeper(context.Data, "lent", Warn);
         _bodies = new FileBodyStore(context.Data.PathOf("bodies")) { Disk = _disk };
-        _planner = new Planner(_settings.Site, _services.Keys.Concat(_profiles.ServiceNames), EmptyReplicantIndex.Instance)
+        _planner = new Planner(_settings.Site, _served.Keys.Concat(_profiles.ServiceNames), EmptyReplicantIndex.Instance)
         {
             LabelsOf = site => _mesh!.Node.LabelsOf(site),
             Fastest = _calls.Fastest,
+            Errors = _calls.Errors,
+            FailOverAfter = service => _settings.FailOverAfterOf(service),
+            Offered = (site, service) => _replication!.Opened?.PeerServices.Offered(site, service),
         };
         var client = new LocalServiceClient(_settings.Site, _services);
         _tokens = new TokenUsers(client, context.Time);
@@ -133,7 +135,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             _services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);
         _watch = new ServiceWatch(_services.Values, context.CoarseTime, _mesh.Node.SetTroubles);
         _tracing = _settings.Tracing is { } traces ? new AgentTracing(context, traces, _deadlines) : null;
-        _listeners = new AgentListeners(context, () => _settings, _deadlines, _profiles, _services, _handler, Warn)
+        _listeners = new AgentListeners(context, () => _settings, _deadlines, _profiles, _served, _handler, Warn)
         {
             Spans = _tracing is null ? null : new ServerSpans(_tracing.Tracer, _profiles),
         };
@@ -172,6 +174,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
     {
         Site = _settings.Site,
         Services = _services,
+        WithoutInstance = _settings.WithoutInstance,
+        WithOwnPaths = [.. _settings.Services.Where(service => !service.TakesPathScopes).Select(service => service.Name)],
+        FailOverAfter = service => _settings.FailOverAfterOf(service),
         Profiles = _profiles,
         Mesh = _mesh.Node,
         Workflows = _workflows,
@@ -191,7 +196,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     // A call for a request of the earlier run must not take the scope of a new one.
     private SocketOwners MakeOwners()
     {
-        var owners = new SocketOwners(_settings.Services.Select(SocketOf), _context.Time);
+        var owners = new SocketOwners(_settings.Offered.Select(SocketOf), _context.Time);
         foreach (var service in owners.WithAbandonedRequests()) _workflows.GoOn(null, service, _profiles.For(service));
         return owners;
     }
@@ -221,7 +226,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
     private static ServiceSocket SocketOf(ServiceSettings service) => new(
         service.Name,
-        System.Net.IPAddress.TryParse(service.Upstream.Host.Trim('[', ']'), out var address) ? address : null,
+        System.Net.IPAddress.TryParse(service.Upstream!.Host.Trim('[', ']'), out var address) ? address : null,
         service.Upstream.Port);
 
     // Replication may be opened while requests are served: those that come then meet a handler that knows of it.
@@ -275,7 +280,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         if (!waiting.Contains(Variables.Profiles) && ProfileLoader.DigestOf(before.Profiles) != _profilesDigest)
             waiting = waiting.Add(Variables.Profiles);
         if (!(_health.NeedingRestart = waiting).IsEmpty) NeedsRestart(_log, string.Join(", ", waiting));
-        foreach (var service in settings.Services)
+        foreach (var service in settings.Offered)
         {
             if (!_connectors.TryGetValue(service.Name, out var connector)) continue;
             try
@@ -451,8 +456,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     public void WriteMetrics(MetricsWriter metrics)
     {
         ProcessMetrics.Write(metrics, AgentVersion.Text, Site, _startedAt);
-        var served = _services.Values.OrderBy(service => service.Name, StringComparer.Ordinal)
-            .Select(service => new ServedService(service.Name, service.Counters));
+        var served = _served.OrderBy(one => one.Key, StringComparer.Ordinal).Select(one => new ServedService(one.Key, one.Value));
         InterceptionMetrics.Write(metrics, [.. served, new ServedService(ServedService.Links, _listeners.LinkCounters)]);
         AgentMetrics.Write(metrics, _services.Values, _mesh, _workflows, _bodies);
         _tracing?.WriteMetrics(metrics);

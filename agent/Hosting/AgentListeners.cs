@@ -4,7 +4,6 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Applications;
-using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Mesh;
@@ -23,12 +22,12 @@ namespace Cheops.Agent.Hosting;
 /// <param name="settings">The settings as they are now.</param>
 /// <param name="deadlines">Where time is counted.</param>
 /// <param name="profiles">What is known of the services.</param>
-/// <param name="services">The services here.</param>
+/// <param name="counters">Count each service's clients.</param>
 /// <param name="handler">Carries requests out.</param>
 /// <param name="warn">Told what a person should know of.</param>
 internal sealed class AgentListeners(
     AgentContext context, Func<AgentSettings> settings, Deadlines deadlines, ProfileSet profiles,
-    FrozenDictionary<string, LocalService> services, IExchangeHandler handler, Action<string> warn) : IDisposable
+    FrozenDictionary<string, InterceptionCounters> counters, IExchangeHandler handler, Action<string> warn) : IDisposable
 {
     /// <summary>How long requests under way may go on after SIGTERM.</summary>
     internal const int DrainTimeMaxMs = 25_000;
@@ -118,7 +117,7 @@ internal sealed class AgentListeners(
                 Meant = MeantFor,
                 Proxies = () => settings().TrustedProxies,
             },
-            Context(handler, services[service.Name].Counters),
+            Context(handler, counters[service.Name]),
             warn);
     }
 
@@ -126,12 +125,12 @@ internal sealed class AgentListeners(
     private ListenerService? MeantFor(System.Net.IPEndPoint meant) => _instances.GetValueOrDefault(meant);
 
     private IEnumerable<KeyValuePair<System.Net.IPEndPoint, ListenerService>> InstancesOf() =>
-        from service in settings().Services
-        let address = System.Net.IPAddress.TryParse(service.Upstream.Host, out var parsed) ? parsed : null
+        from service in settings().Offered
+        let address = System.Net.IPAddress.TryParse(service.Upstream!.Host, out var parsed) ? parsed : null
         where address is not null
-        group service by new System.Net.IPEndPoint(address, service.Upstream.Port) into at
+        group service by new System.Net.IPEndPoint(address, service.Upstream!.Port) into at
         where at.Count() == 1
-        select KeyValuePair.Create(at.Key, new ListenerService(at.Single().Name, Context(handler, services[at.Single().Name].Counters)));
+        select KeyValuePair.Create(at.Key, new ListenerService(at.Single().Name, Context(handler, counters[at.Single().Name])));
 
     private Listener MakeApiListener(System.Net.IPEndPoint address, IExchangeHandler api) => new(
         new ListenerOptions(address, ApiAnswer.Service),
@@ -140,8 +139,8 @@ internal sealed class AgentListeners(
         { IsDraining = static () => false, ErrorsOf = static _ => ProblemErrors.Instance, ErrorsExpectedBy = static _ => null },
         warn);
 
-    private ServerContext Context(IExchangeHandler handler, InterceptionCounters counters, bool isTraced = true) =>
-        new(handler, deadlines, counters, context.Time, context.Settings.Site, _siteLines,
+    private ServerContext Context(IExchangeHandler handler, InterceptionCounters own, bool isTraced = true) =>
+        new(handler, deadlines, own, context.Time, context.Settings.Site, _siteLines,
             new ExchangeLog(context.Log.CreateLogger("request")))
         {
             IsDraining = () => _isDraining,

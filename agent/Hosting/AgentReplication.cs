@@ -135,6 +135,8 @@ internal sealed class AgentReplication(
                 "what other sites' agents understand"),
             SiteUsers = new SiteKeys(
                 context.Data.Read("sites.users"), Keeper(context, disk, "sites.users"), warn, "which sites have CHEOPS_USERS"),
+            SiteServices = new SiteKeys(
+                context.Data.Read("sites.services"), Keeper(context, disk, "sites.services"), warn, "what other sites offer"),
             Deadlines = deadlines,
             Time = context.Time,
             Random = RandomNumberGenerator.Fill,

@@ -62,7 +62,7 @@ internal sealed class ServiceConnector
 
     public ServiceConnector(ServiceSettings settings)
     {
-        _address = settings.Upstream;
+        _address = settings.Upstream ?? throw new ArgumentException("has no instance", nameof(settings));
         Reload(settings);
     }
 

@@ -63,7 +63,7 @@ public static class ProfileLoader
                 yield return new SettingMistake(
                     variable, $"'{Shown.Of(named.Place)}': {service.Name} has neither namespaces nor projects; give a scope alone");
             else if (named is not null && profile is { Identity: IdentityRule.ServiceCredential, Rules.Identity.Service: var issuer }
-                && settings.Services.All(one => one.Name != issuer))
+                && settings.Offered.All(one => one.Name != issuer))
                 yield return new SettingMistake(
                     variable,
                     $"'{Shown.Of(named.Place)}': a request's project is looked up in {issuer}, which is not in {Variables.Services}");

@@ -16,13 +16,13 @@ internal static class RedirectGaps
         var data = settings.DataDirectory;
         if (!new RedirectMark(data, settings.Site).IsSet || UnixOwner.Of(data) is not { } agent) return [];
         byte[][] tables = [LocalUsers.Read("tcp"), LocalUsers.Read("tcp6")];
-        return settings.Services.SelectMany(service => GapsOf(service, tables, agent.User)).Select(static gap =>
+        return settings.Offered.SelectMany(service => GapsOf(service, tables, agent.User)).Select(static gap =>
             new SettingMistake(Variables.Services, $"changes can bypass the agent and stay at this site: {gap}") { IsWarning = true });
     }
 
     private static IEnumerable<string> GapsOf(ServiceSettings service, byte[][] tables, uint agent)
     {
-        var (host, port) = (service.Upstream.Host, service.Upstream.Port);
+        var (host, port) = (service.Upstream!.Host, service.Upstream.Port);
         if (!IPAddress.TryParse(host == "localhost" ? "127.0.0.1" : host, out var address) || LocalAddress.IsAbsent(address)) yield break;
         if (tables.Any(table => SocketTable.FindListening(table, IPAddress.Any, port).Any()))
         {

@@ -30,6 +30,15 @@ internal sealed record RequestParts
 
     public required FrozenDictionary<string, LocalService> Services { get; init; }
 
+    /// <summary>The services for which this site has listeners and no instance.</summary>
+    public ImmutableArray<string> WithoutInstance { get; init; } = [];
+
+    /// <summary>The services for which a path that begins with <c>/@</c> gives no scope.</summary>
+    public ImmutableArray<string> WithOwnPaths { get; init; } = [];
+
+    /// <inheritdoc cref="SiteClient.FailOverAfter"/>
+    public Func<string, TimeSpan?> FailOverAfter { get; init; } = static _ => null;
+
     public required ProfileSet Profiles { get; init; }
 
     public required IMesh Mesh { get; init; }
@@ -72,7 +81,8 @@ internal static class RequestComposition
     {
         if (parts is { Replication: { } replication, Mirroring.Store: var once })
             replication.OfOneSite = service => once.All.Where(mirror => mirror.Service == service).Select(static mirror => mirror.Path);
-        var users = new UserFinder(parts.Site, parts.Tokens);
+        var users = new UserFinder(parts.Site, parts.Tokens) { WithoutInstance = parts.WithoutInstance };
+        string[] listened = [.. parts.Services.Keys, .. parts.WithoutInstance];
         var lending = new Lending(parts.Loans);
         var siteClient = SiteClientOf(parts, users, lending);
         var oneSite = new OneSite(siteClient, parts.Tokens);
@@ -80,10 +90,11 @@ internal static class RequestComposition
         var replicated = parts.Replication?.ReplicatedRequests(oneSite, siteClient, parts.Bodies);
         var fastest = new FastestReads(siteClient, parts.Workflows, static (target, lists) => new ListQuery(target, lists).Continues);
         var planner = new RequestPlanner(
-            new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index)
+            new Planner(parts.Site, listened.Concat(parts.Profiles.ServiceNames), replicants.Index)
             {
                 Fastest = siteClient.Fastest,
                 LabelsOf = parts.Mesh.LabelsOf,
+                Offered = (site, service) => parts.Replication?.PeerServices.Offered(site, service),
             },
             parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans, fastest);
         var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, siteClient, parts.Tokens, parts.Owner, planner);
@@ -126,8 +137,8 @@ internal static class RequestComposition
         return new RequestHandler(new RequestSteps
         {
             Profiles = parts.Profiles,
-            Passages = new Passages(parts.Site, parts.Services.Keys),
-            Scopes = new ScopeFinder(scopes, parts.Services, parts.Workflows, new(parts.Site, parts.Workflows, parts.Owner)),
+            Passages = new Passages(parts.Site, listened),
+            Scopes = new ScopeFinder(scopes, parts.WithOwnPaths, parts.Workflows, new(parts.Site, parts.Workflows, parts.Owner)),
             Replicants = replicants,
             Planner = planner,
             Fastest = fastest,
@@ -148,6 +159,8 @@ internal static class RequestComposition
     private static SiteClient SiteClientOf(RequestParts parts, UserFinder users, Lending lending) =>
         new(parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending)
         {
+            WithoutInstance = parts.WithoutInstance,
+            FailOverAfter = parts.FailOverAfter,
             Strong = parts.Replication?.StrongCalls(users),
             Documents = parts.Replication?.Documents,
             Passing = parts.Replication?.Checking.Passing,

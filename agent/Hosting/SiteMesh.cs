@@ -28,7 +28,8 @@ internal static class SiteMesh
         NatsServer = settings.Mesh.NatsServer,
         NatsUrl = settings.Mesh.NatsUrl?.Secret,
         Directory = directory,
-        Services = settings.Services.ToImmutableDictionary(service => service.Name, _ => ""),
+        Services = settings.Offered.ToImmutableDictionary(service => service.Name, _ => ""),
+        WithoutInstance = settings.WithoutInstance,
         AgentVersion = AgentVersion.Text,
         Incarnation = incarnation,
     };

@@ -156,6 +156,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             State = isBarred ? SiteState.Unknown : SiteState.Up,
             IsOccasional = true,
             Services = facts.Services,
+            HasToldServices = facts.Start.Length > 0,
             EntryVersion = forGroups.EntryVersion,
             SealingKey = forGroups.SealingKey,
             UserServices = forGroups.UserServices,

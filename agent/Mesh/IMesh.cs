@@ -197,6 +197,12 @@ public sealed record SiteStatus
     /// <summary>Whether nothing is known that would keep it from executing a change of a service now.</summary>
     public bool IsHealthyFor(string service) => IsUpAndWritable && !Troubles.ContainsKey(service) && !IsFailing(service);
 
+    /// <summary>Whether its entry in the catalog has its services, which a new entry lacks.</summary>
+    public bool HasToldServices { get; init; }
+
+    /// <summary>The services for which it has listeners and no instance. Known only of this site.</summary>
+    public ImmutableArray<string> WithoutInstance { get; init; } = [];
+
     /// <summary>What it allows this site, as it was heard last. Only that site enforces it.</summary>
     public Grant Grant { get; init; } = Grant.All;
 
@@ -280,9 +286,14 @@ public sealed record SiteStatus
     /// <summary>Whether it has said to have a direct link with a site now.</summary>
     public bool HasDirectLinkWith(string site) => HasLinkWith(site) && !UnlinkedFromThere.Contains(site);
 
+    /// <summary>Whether it offers a service, by what it said last; null when nothing is known of its services.</summary>
+    public bool? Offers(string service) => Services.ContainsKey(service) ? true
+        : HasToldServices || Incarnation.Length > 0 ? false
+        : State is SiteState.Up or SiteState.Draining && !(IsIdle && Services.IsEmpty) ? false
+        : null;
+
     /// <summary>Whether it may offer a service: one that was not heard from may offer anything.</summary>
-    public bool MayOffer(string service) =>
-        Services.ContainsKey(service) || State is not (SiteState.Up or SiteState.Draining) || (IsIdle && Services.IsEmpty);
+    public bool MayOffer(string service) => Offers(service) != false;
 
     /// <summary>
     /// Whether its links prove its name, as those of invited sites do. Known only in what is shown to people, and of other sites.

@@ -88,6 +88,9 @@ public sealed record MeshOptions
     /// <summary>The services offered here, each with its version.</summary>
     public ImmutableDictionary<string, string> Services { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>The services for which this site has listeners and no instance.</summary>
+    public ImmutableArray<string> WithoutInstance { get; init; } = [];
+
     /// <summary>What this site relays for others; null for nothing.</summary>
     public RelayLimits? Relay { get; init; }
 

@@ -58,6 +58,10 @@ internal static class Nearness
         return null;
     }
 
+    /// <summary>Whether this site has listeners for a service, and no instance of it.</summary>
+    public static bool LacksInstance(this ImmutableArray<SiteStatus> known, string service) =>
+        known.Any(site => site.IsSelf && site.WithoutInstance.Contains(service));
+
     /// <summary>
     /// Has links made to those of some sites that have none until they are needed, and finds out whether the others are there still.
     /// Whoever is away stays away.

@@ -25,7 +25,8 @@ internal readonly record struct Conclusion(Call? Call, Problem Problem, string? 
 /// </summary>
 /// <remarks>
 /// The first response that an application gave is kept while others are tried, by leaving it unread on its connection: it costs no
-/// memory, and back-pressure holds it where it is.
+/// memory, and back-pressure holds it where it is. A location that was left because it did not respond is tried again at the end, if
+/// no application has responded: waiting for it is better than an error.
 /// </remarks>
 internal sealed class Attempts : IDisposable
 {
@@ -37,19 +38,31 @@ internal sealed class Attempts : IDisposable
     private readonly ImmutableArray<Plan> _alternatives;
     private readonly FirstDecision _decision;
     private readonly List<string> _notAllowed = [];
+
+    // Indexes of alternatives: as they are tried, and those that were left.
+    private readonly List<int> _order;
+    private readonly List<int> _left = [];
     private readonly string? _number;
     private readonly bool _isOfItem;
     private FirstStep _step = new(FirstAction.TryNext, 0, true);
     private ImmutableArray<string> _reasons = [];
     private bool _mayBeAnother;
+    private int _keptIndex;
     private OwnedCall? _kept;
     private OwnedCall? _last;
 
-    public Attempts(string site, Exchange exchange, FirstPlan plan)
+    /// <param name="isDeferred">Whether a location is tried after the others.</param>
+    public Attempts(string site, Exchange exchange, FirstPlan plan, Func<Plan, bool> isDeferred)
     {
         (_site, _head, _alternatives, IsComposed) = (site, exchange.Request, plan.Alternatives, Composition.IsComposed(plan));
         _decision = new FirstDecision(_head.IsIdempotent, _alternatives.Length);
         (_number, _isOfItem) = RequestPlanner.IsRead(_head) ? default : SiteNumberIn(exchange);
+        _order = new(_alternatives.Length);
+        List<int>? deferred = null;
+        for (var i = 0; i < _alternatives.Length; i++) (isDeferred(_alternatives[i]) ? deferred ??= [] : _order).Add(i);
+        if (deferred is null) return;
+        foreach (var index in deferred.Where(index => _order.Exists(other => other > index))) Trail.Defer(_alternatives[index]);
+        _order.AddRange(deferred);
     }
 
     /// <summary>Whether an alternative has operators of its own.</summary>
@@ -58,7 +71,15 @@ internal sealed class Attempts : IDisposable
     public PlanTrail Trail { get; } = new();
 
     /// <summary>The location to try.</summary>
-    public Plan Next => _alternatives[_step.Index];
+    public Plan Next => _alternatives[Index];
+
+    /// <summary>The locations after that one.</summary>
+    public IEnumerable<Plan> Later => _order.Skip(_step.Index + 1).Select(index => _alternatives[index]);
+
+    /// <summary>Whether the location to try was left before, and is now awaited.</summary>
+    public bool IsLastResort => _step.Index >= _alternatives.Length;
+
+    private int Index => _order[_step.Index];
 
     /// <summary>Becomes the owner of the call to <see cref="Next"/>.</summary>
     public Call Add(Call call) => (_last = new(call)).Call;
@@ -77,11 +98,13 @@ internal sealed class Attempts : IDisposable
         if (_isOfItem && last is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: 400 or 409 or 412 or 422 } })
             return new(Take(ref _last), CallProblems.Lost());
 
+        var index = Index;
+        NoteLeft(last);
         _step = _decision.Next(outcome);
-        if (_kept is not null && Supersedes(outcome, _kept.Call.Outcome)) Drop(ref _kept);
+        if (_kept is not null && Supersedes(outcome, _kept.Call.Outcome, isEarlier: index < _keptIndex)) Drop(ref _kept);
         if (_step.Action != FirstAction.TryNext) return Conclude(last);
         _mayBeAnother |= _number is not null && outcome is not { Kind: AttemptKind.Answered, Status: 404 or 410 };
-        if (_kept is null && IsWorthKeeping(last)) (_kept, _last) = (_last, null);
+        if (_kept is null && IsWorthKeeping(last)) (_kept, _keptIndex, _last) = (_last, index, null);
         else Drop(ref _last);
 
         // A refusal of one location is no response to a scope that names further ones, which were not asked.
@@ -117,6 +140,14 @@ internal sealed class Attempts : IDisposable
         return at < 2 || at < segments.Length - 2 ? default : (segments[at], at == segments.Length - 1 && !isPost);
     }
 
+    private void NoteLeft(Call call)
+    {
+        if (call.WasLeft) _left.Add(Index);
+        if (_step.Index != _alternatives.Length - 1 || Trail.HasResponse) return;
+        _order.AddRange(_left);
+        _decision.Add(_left.Count);
+    }
+
     private void NoteReason(Call call)
     {
         if (call.Problem is { Detail.Length: > 0 } problem && _reasons.Length < ReasonsMax)
@@ -127,9 +158,12 @@ internal sealed class Attempts : IDisposable
         call.Outcome.Kind == AttemptKind.Answered || (IsComposed && call is { HasAnswer: true, Outcome.Kind: AttemptKind.NotReached });
 
     // Why several sites did not work together is kept only until an application has responded. A site that refuses a reader may have the
-    // resource, which is therefore not known to be absent.
-    private bool Supersedes(AttemptOutcome last, AttemptOutcome kept) => last.Kind == AttemptKind.Answered
-        && (kept.Kind == AttemptKind.NotReached || (kept.Status is 404 or 410 && last.RefusesReader && RequestPlanner.IsRead(_head)));
+    // resource, which is therefore not known to be absent. Deferring a site does not change which failure the client gets.
+    private bool Supersedes(AttemptOutcome last, AttemptOutcome kept, bool isEarlier) => last.Kind == AttemptKind.Answered
+        && (kept.Kind == AttemptKind.NotReached || Outranks(last, kept) || (isEarlier && !Outranks(kept, last)));
+
+    private bool Outranks(AttemptOutcome one, AttemptOutcome other) =>
+        other.Status is 404 or 410 && one.RefusesReader && RequestPlanner.IsRead(_head);
 
     private Conclusion Conclude(Call last)
     {
@@ -152,7 +186,7 @@ internal sealed class Attempts : IDisposable
     private string? SubstituteWarning(AttemptOutcome last)
     {
         if (!(IsComposed || _mayBeAnother) || _step.Index <= 0 || last is not { Kind: AttemptKind.Answered, Status: < 400 }) return null;
-        var failed = PlanShape.First(_alternatives[.._step.Index]);
+        var failed = PlanShape.First(_order.Take(_step.Index).Except([Index]).Select(index => _alternatives[index]));
         var another = _mayBeAnother ? $", where {_number} may be another resource" : "";
         return WarningHeader.Of(_site, $"the request failed at {failed}, so it was executed at {Next}{another}");
     }

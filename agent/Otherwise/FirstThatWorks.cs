@@ -25,13 +25,20 @@ internal sealed class FirstThatWorks(
         await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
         request = request with { Kept = body };
         Conclusion? conclusion = null;
-        var attempts = new Attempts(site, exchange, (FirstPlan)plan);
+
+        // Only these go on after a 5xx in any case, and leave nothing behind.
+        var mayDefer = exchange.Request.IsIdempotent && RequestPlanner.IsRead(exchange.Request) && !Composition.IsComposed(plan);
+        var (service, errors) = (request.Service, siteClient.Errors);
+        var attempts = new Attempts(
+            site, exchange, (FirstPlan)plan, one => mayDefer && errors.Defers(service, ((SitePlan)one).Site, exchange.Target));
         using (attempts)
         {
             while (conclusion is null)
             {
                 var call = attempts.Add(await TryAsync(request, attempts));
                 if (call is { HasAnswer: false, Problem: null } || exchange.ClientGone) return;
+                if (mayDefer && call.Outcome.Kind == AttemptKind.Answered)
+                    errors.Note(service, ((SitePlan)attempts.Next).Site, exchange.Target, call.Outcome.Status);
                 conclusion = attempts.Judge(body?.NotKept);
             }
         }
@@ -39,9 +46,16 @@ internal sealed class FirstThatWorks(
         await RespondAsync(exchange, conclusion.Value, attempts.Trail);
     }
 
-    private ValueTask<Call> TryAsync(in PlannedRequest request, Attempts attempts) => attempts.IsComposed
-        ? SiteClient.TryWithinAsync(request, new Alternative(request, attempts.Next, planner, collaborations()))
-        : siteClient.TryAsync(request, ((SitePlan)attempts.Next).Site);
+    private ValueTask<Call> TryAsync(in PlannedRequest request, Attempts attempts)
+    {
+        var impatience = attempts.IsLastResort ? null : siteClient.ImpatienceOf(request, attempts.Later, attempts.Trail.HasResponse);
+        if (!attempts.IsComposed) return siteClient.TryAsync(request with { Impatience = impatience }, ((SitePlan)attempts.Next).Site);
+
+        // Several sites together find out for themselves whether they can do without one.
+        return attempts.Next is SitePlan one && impatience?.WhyPassedOver(one.Site) is { } reason
+            ? new(Call.PassedOver(request.Exchange, reason))
+            : SiteClient.TryWithinAsync(request, new Alternative(request, attempts.Next, planner, collaborations()));
+    }
 
     private static ValueTask RespondAsync(Exchange exchange, Conclusion conclusion, PlanTrail trail)
     {

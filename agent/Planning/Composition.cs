@@ -17,14 +17,21 @@ internal static class Composition
     public static ImmutableArray<string> SitesOf(Plan plan) => [.. Named(plan).Distinct()];
 
     /// <summary>A plan without <c>;</c>: of alternatives the first of which a site is there, else the first.</summary>
-    public static Plan Chosen(Plan plan, ImmutableArray<SiteStatus> sites) => plan switch
+    /// <remarks>With a service, a site where that does not respond is passed over. Not within <c>&amp;</c>: replicas catch up.</remarks>
+    public static Plan Chosen(Plan plan, ImmutableArray<SiteStatus> sites, string? service = null) => plan switch
     {
-        FirstPlan first =>
-            Chosen(first.Alternatives.FirstOrDefault(one => sites.FirstThere(Named(one)) is not null) ?? first.Alternatives[0], sites),
+        FirstPlan first => Chosen(ChosenOf(first, sites, service), sites, service),
         AllPlan all when IsComposed(all) => PlanShape.All(all.Operator, all.Replicas.Select(one => Chosen(one, sites))),
-        SpreadPlan spread when IsComposed(spread) => PlanShape.Spread(spread.Parts.Select(one => Chosen(one, sites))),
+        SpreadPlan spread when IsComposed(spread) => PlanShape.Spread(spread.Parts.Select(one => Chosen(one, sites, service))),
         _ => plan,
     };
+
+    private static Plan ChosenOf(FirstPlan first, ImmutableArray<SiteStatus> sites, string? service)
+    {
+        var there = first.Alternatives.RemoveAll(one => sites.FirstThere(Named(one)) is null);
+        return there.FirstOrDefault(one => service is null || one is not SitePlan at || sites.TroubleOf(at.Site, service) is null)
+            ?? there.FirstOrDefault() ?? first.Alternatives[0];
+    }
 
     /// <summary>Where something lives that cannot be divided: of each <c>%</c> at the first part. One site, or replicas.</summary>
     /// <param name="plan">A plan without <c>;</c>.</param>

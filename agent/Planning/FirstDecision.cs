@@ -57,7 +57,7 @@ public readonly record struct FirstStep(FirstAction Action, int Index, bool Retr
 public sealed class FirstDecision
 {
     private readonly bool _idempotent;
-    private readonly int _count;
+    private int _count;
     private int _tried;
     private bool _retrySafe = true;
 
@@ -72,6 +72,9 @@ public sealed class FirstDecision
 
     /// <summary>The location whose answer is to be kept while others are tried, from 0; null while there is none.</summary>
     public int? KeptAnswer { get; private set; }
+
+    /// <summary>Adds locations behind the others.</summary>
+    public void Add(int count) => _count += count;
 
     /// <summary>Decides after the location that was tried last.</summary>
     /// <exception cref="InvalidOperationException">It was over already.</exception>

@@ -58,7 +58,8 @@ internal static class NeededAccess
             ? "whoami"
             : WhyMayGiveAccess(profile, target, readings);
 
-    private static bool HasParameter(ReadOnlySpan<byte> target, ReadOnlySpan<string> names)
+    /// <summary>Whether a query has one of some parameters, in any spelling.</summary>
+    public static bool HasParameter(ReadOnlySpan<byte> target, ReadOnlySpan<string> names)
     {
         if (names.IsEmpty || TargetParts.QueryOf(target).IsEmpty) return false;
         var query = Uri.UnescapeDataString(Encoding.UTF8.GetString(TargetParts.QueryOf(target))).AsSpan();

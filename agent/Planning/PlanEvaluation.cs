@@ -72,7 +72,7 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
         if (!table.Knows(name))
             return Refuse(ScopeCheck.RefuseSite(name, table));
         if (name == table.Here)
-            return new SitePlan(name, IsLocal: true);
+            return table.LacksInstance(service) ? Refuse(NoInstance()) : new SitePlan(name, IsLocal: true);
         return Unfit(table.Find(name)!) is { } unfit ? Refuse(unfit) : new SitePlan(name, IsLocal: false);
     }
 
@@ -156,9 +156,9 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
     {
         if (!site.Services.TryGetValue(service, out var there))
         {
-            return site.MayOffer(service)
-                ? null
-                : new PlanRefusal(PlanRefusalKind.NotOffered, $"{site.Name} does not offer {service}; it offers {Offers(site)}");
+            if (table.Offers(site, service) != false) return null;
+            var others = site.Offers(service) is null ? " as it was last heard" : $"; it offers {Offers(site)}";
+            return new PlanRefusal(PlanRefusalKind.NotOffered, $"{site.Name} does not offer {service}{others}");
         }
 
         var here = table.Find(table.Here)?.Services.GetValueOrDefault(service) ?? "";
@@ -168,6 +168,9 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
             PlanRefusalKind.VersionMismatch,
             $"{service} at {site.Name} has version {there}, but this site has {here}. Both need the same major version");
     }
+
+    private PlanRefusal NoInstance() =>
+        new(PlanRefusalKind.NotOffered, $"{table.Here} has no instance of {service}. Name a site that offers it: see 'cheops sites'");
 
     private static string Offers(SiteStatus site) =>
         site.Services.IsEmpty ? "nothing" : string.Join(", ", site.Services.Keys.Order(StringComparer.Ordinal));

@@ -25,6 +25,8 @@ public enum PlanRefusalKind
     WeakerOperator,
     /// <summary>The scope places an application between sites, and the resource works only where all of it runs.</summary>
     NotPlaceable,
+    /// <summary>A write has no scope, this site has no instance, and more than one site may offer the service.</summary>
+    SeveralOffer,
 }
 
 /// <summary>Why a scope cannot be carried out. Answered before anything is executed, stage <c>plan</c>, safe to retry.</summary>

@@ -9,8 +9,8 @@ namespace Cheops.Agent.Planning;
 /// </summary>
 /// <remarks>
 /// A member is a token (a site) or a string (a location that is not a single site). <c>outcome</c> is <c>answered</c>
-/// (below 400), <c>refused</c> (4xx), <c>failed</c> (5xx), <c>unreached</c> or <c>lost</c>; <c>status</c> is there when
-/// an application answered. Past <see cref="PlanTrail.PlanTrailCountMax"/> members a last one counts the rest:
+/// (below 400), <c>refused</c> (4xx), <c>failed</c> (5xx), <c>unreached</c>, <c>lost</c> or <c>deferred</c> (moved to the end);
+/// <c>status</c> is there when an application answered. Past <see cref="PlanTrail.PlanTrailCountMax"/> members a last one counts the rest:
 /// <c>*;more=3</c>.
 /// </remarks>
 public sealed class PlanTrail
@@ -30,18 +30,30 @@ public sealed class PlanTrail
     /// <summary>Whether a location has refused to show what it has.</summary>
     public bool HasRefusedReader { get; private set; }
 
+    /// <summary>Whether a location's application has responded.</summary>
+    public bool HasResponse { get; private set; }
+
     /// <summary>Adds what a location did.</summary>
     public void Add(Plan location, AttemptOutcome outcome)
     {
         HasRefusedReader |= outcome.RefusesReader;
+        HasResponse |= outcome.Kind == AttemptKind.Answered;
+        if (TryAdd(location, OutcomeOf(outcome)) && outcome.Kind == AttemptKind.Answered)
+            _text.Append(";status=").Append(CultureInfo.InvariantCulture, $"{outcome.Status}");
+    }
+
+    /// <summary>Adds that a location is tried after the others.</summary>
+    public void Defer(Plan location) => TryAdd(location, "deferred");
+
+    private bool TryAdd(Plan location, string outcome)
+    {
         if (++_count > PlanTrailCountMax)
-            return;
+            return false;
         if (_count > 1)
             _text.Append(", ");
         AppendName(location);
-        _text.Append(";outcome=").Append(OutcomeOf(outcome));
-        if (outcome.Kind == AttemptKind.Answered)
-            _text.Append(";status=").Append(CultureInfo.InvariantCulture, $"{outcome.Status}");
+        _text.Append(";outcome=").Append(outcome);
+        return true;
     }
 
     /// <summary>The header's value; empty when nothing was tried.</summary>

@@ -11,8 +11,9 @@ namespace Cheops.Agent.Planning;
 /// </summary>
 /// <remarks>
 /// 1. What came over a link runs here. 2. What names a replicant is read at one of its sites or changed at all. 3. A service that the
-/// scope does not name, and every service without a scope, runs here. 4. The whole of a client's scope is checked, also
-/// what it says of services that are called later, so that nothing is executed half-way. 5. The location is evaluated.
+/// scope does not name, and every service without a scope, runs here, or without an instance at <see cref="OfferingSites"/>.
+/// 4. The whole of a client's scope is checked, also what it says of services that are called later, so that nothing is executed half-way.
+/// 5. The location is evaluated.
 /// </remarks>
 public sealed class Planner
 {
@@ -39,6 +40,15 @@ public sealed class Planner
     /// <summary>Orders the sites of <c>fastest</c>; null leaves them as they are written.</summary>
     internal FastestOrders? Fastest { get; init; }
 
+    /// <summary>Where reads keep getting 5xx; null where that is not known.</summary>
+    internal ServerErrors? Errors { get; init; }
+
+    /// <summary>Returns a service's <c>CHEOPS_FAIL_OVER_AFTER</c>; null for off.</summary>
+    public Func<string, TimeSpan?> FailOverAfter { get; init; } = static _ => null;
+
+    /// <summary>Returns whether a site offered a service before this agent's start; null when it was not heard then.</summary>
+    public Func<string, string, bool?> Offered { get; init; } = static (_, _) => null;
+
     /// <summary>Returns the labels of a site.</summary>
     public Func<string, Labels> LabelsOf { get; init; } = static _ => Labels.None;
 
@@ -60,13 +70,13 @@ public sealed class Planner
 
         // 3.
         if (request.Scope is not { } scope)
-            return replicant is null ? _here : PlanReplicant(replicant, request.IsRead, table);
+            return PlanUnscoped(request, replicant, table);
 
         // 4.
         if (request.Origin == RequestOrigin.Client && Refuse(scope, request.Service, table) is { } refused)
             return new PlanResult(null, refused, []);
         if (scope.LocationOf(request.Service, addressed: request.Origin == RequestOrigin.Client) is not { } location)
-            return replicant is null ? _here : PlanReplicant(replicant, request.IsRead, table);
+            return PlanUnscoped(request, replicant, table);
 
         // 5.
         return location is FleetLocation fleet
@@ -74,11 +84,18 @@ public sealed class Planner
             : PlanLocation(location, request, replicant, table);
     }
 
-    // What a service does for such a request is each site's own business.
-    private PlanResult PlanFleet(FleetLocation fleet, in PlanRequest request, Replicant? replicant, SiteTable table) =>
-        request.Origin == RequestOrigin.Client || request.IsHandedOn ? new(new FleetPlan(fleet.Name, fleet.Labels, replicant), null, [])
+    // What another site has handed on is never handed on again.
+    private PlanResult PlanUnscoped(in PlanRequest request, Replicant? replicant, SiteTable table) =>
+        table.LacksInstance(request.Service) && !request.IsHandedOn && (replicant is null || request.IsRead)
+            ? OfferingSites.Plan(request.Service, request.IsRead, table)
         : replicant is null ? _here
         : PlanReplicant(replicant, request.IsRead, table);
+
+    // What a service does for such a request is each site's own business.
+    private PlanResult PlanFleet(FleetLocation fleet, in PlanRequest request, Replicant? replicant, SiteTable table) =>
+        request.Origin == RequestOrigin.Client || request.IsHandedOn
+            ? new(new FleetPlan(fleet.Name, fleet.Labels, replicant), null, [])
+            : PlanUnscoped(request, replicant, table);
 
     private PlanResult PlanLocation(Location location, in PlanRequest request, Replicant? replicant, SiteTable table)
     {
@@ -193,11 +210,11 @@ public sealed class Planner
     }
 
     // The snapshot is swapped whole, about once a heartbeat; a race here only builds the table twice.
-    private SiteTable TableOf(ImmutableArray<SiteStatus> sites)
+    internal SiteTable TableOf(ImmutableArray<SiteStatus> sites)
     {
         var table = Volatile.Read(ref _table);
         if (table.Sites != sites)
-            Volatile.Write(ref _table, table = new SiteTable(sites, Site) { LabelsOf = LabelsOf });
+            Volatile.Write(ref _table, table = new SiteTable(sites, Site) { LabelsOf = LabelsOf, Offered = Offered });
         return table;
     }
 }

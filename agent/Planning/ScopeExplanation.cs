@@ -41,6 +41,8 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         if (result.Plan is { } plan && profile is not null)
             notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];
         if (!defaults.IsDefaultOrEmpty) notes = notes.Add($"creates in {service} without a scope use {string.Join(", ", defaults)}");
+        if (result.Plan is { } first) notes = [.. notes, .. FailoverNotes.Of(first, service, planner, sites)];
+        if (isLive) notes = [.. notes, .. OfferingSites.Notes(service, planner.TableOf(sites))];
         var obstacle = isLive && result.Plan is not null ? PlanObstacle.Of(result.Plan, service, sites) : null;
         if (result.Plan is { } limited && obstacle is null) notes = [.. notes, .. PlanObstacle.Limits(limited, service, sites)];
         var measured = result.Plan is null ? [] : MeasurementsOf(result.Plan, scope.LocationOf(service), planner.Site, sites, now);

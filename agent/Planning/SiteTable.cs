@@ -9,6 +9,7 @@ namespace Cheops.Agent.Planning;
 internal sealed class SiteTable
 {
     private readonly Dictionary<string, SiteStatus> _byName;
+    private readonly ImmutableArray<string> _withoutInstance;
 
     public SiteTable(ImmutableArray<SiteStatus> sites, string here)
     {
@@ -17,6 +18,7 @@ internal sealed class SiteTable
         _byName = new Dictionary<string, SiteStatus>(sites.Length);
         foreach (var site in sites)
             _byName.TryAdd(site.Name, site);
+        _withoutInstance = Find(here)?.WithoutInstance ?? [];
     }
 
     public ImmutableArray<SiteStatus> Sites { get; }
@@ -25,6 +27,15 @@ internal sealed class SiteTable
     public string Here { get; }
 
     public Func<string, Labels> LabelsOf { get; init; } = static _ => Labels.None;
+
+    /// <inheritdoc cref="Planner.Offered"/>
+    public Func<string, string, bool?> Offered { get; init; } = static (_, _) => null;
+
+    /// <summary>Whether this site has listeners for a service, and no instance of it.</summary>
+    public bool LacksInstance(string service) => _withoutInstance.Contains(service);
+
+    /// <summary>Whether another site offers a service, or did when it was last heard; null when it never was.</summary>
+    public bool? Offers(SiteStatus site, string service) => site.Offers(service) ?? Offered(site.Name, service);
 
     public bool Knows(string name) => name == Here || _byName.ContainsKey(name);
 

@@ -81,6 +81,6 @@ internal sealed class RedirectMark(string directory, string site)
         return true;
     }
 
-    private static byte[] ContentOf(AgentSettings settings) => Encoding.UTF8.GetBytes(string.Concat(settings.Services
+    private static byte[] ContentOf(AgentSettings settings) => Encoding.UTF8.GetBytes(string.Concat(settings.Offered
         .Select(static one => $"{one.Name}@{string.Join('+', one.Listen)}={one.Upstream}\n").Order(StringComparer.Ordinal)));
 }

@@ -21,8 +21,11 @@ public static class RedirectPlan
         foreach (var unknown in services.Where(name => settings.Services.All(service => service.Name != name)))
             wrong.Add($"there is no service '{unknown}' in CHEOPS_SERVICES"
                 + Proto.NearestName.Hint(unknown, settings.Services.Select(service => service.Name)));
+        foreach (var name in settings.WithoutInstance.Where(name => services.Contains(name) || !settings.Offered.Any()))
+            wrong.Add($"{name}: this site has no instance, so there is nothing to redirect; have its clients connect to the listener");
         foreach (var service in settings.Services.Where(one => services.IsEmpty || services.Contains(one.Name)))
         {
+            if (service.Upstream is null) continue;
             if (service.Upstream.Tls != service.Tls is not null)
             {
                 wrong.Add($"{service.Name}: its instance speaks {(service.Upstream.Tls ? "TLS" : "plain HTTP")} and its listener "

@@ -258,11 +258,13 @@ internal sealed class SiteReplication : IAsyncDisposable
         {
             Retirement = new(context, parts.Seal, instance.Signer, [Merging, Protocol], parts.Renewal, parts.KeySweepPeriod),
         };
+        PeerServices = new(parts.Mesh, parts.SiteServices);
         _housekeeping = new Housekeeping(
             context,
             [Merging, Protocol],
             instance.Credentials.RememberKeys,
             versions.Tick,
+            PeerServices.Tick,
             Index.Store.Tidy,
             Keys.Tick,
             silent.Tick,
@@ -296,6 +298,8 @@ internal sealed class SiteReplication : IAsyncDisposable
     public SiteAdministration Administration { get; }
 
     public KeySweep Keys { get; }
+
+    public PeerServices PeerServices { get; }
 
     public ResourceIndex Index { get; }
 

@@ -67,6 +67,9 @@ internal sealed class SiteReplicationParts
     /// <summary>The stored services for which other sites have <c>CHEOPS_USERS</c>.</summary>
     public SiteKeys SiteUsers { get; init; } = SiteKeys.InMemory();
 
+    /// <summary>The services that other sites were last heard to offer.</summary>
+    public SiteKeys SiteServices { get; init; } = SiteKeys.InMemory();
+
     /// <summary>This site's own credentials for its services.</summary>
     public IServiceCredentials Credentials { get; init; } = NoServiceCredentials.Instance;
 

@@ -248,7 +248,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
             return planned;
         }
 
-        var chosen = Composition.Chosen(plan, mesh.Sites);
+        var chosen = Composition.Chosen(plan, mesh.Sites, exchange.Origin.Service);
         var each = Composition.AtEach(chosen);
         if (kind.Placement == Placement.Each)
             return planned with { Plan = each, Asked = each, Chosen = Composition.IsComposed(plan) ? chosen : null };
@@ -266,7 +266,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         if (planned is not { Replicant: null, Asked: { } asked, Plan: { } plan and not FirstPlan } || IsRead(exchange.Request)
             || !Composition.IsComposed(asked))
             return planned;
-        var chosen = Composition.Chosen(plan, mesh.Sites);
+        var chosen = Composition.Chosen(plan, mesh.Sites, exchange.Origin.Service);
         var isUndivided = chosen is AllPlan && exchange.Request.Method != HttpMethod.Delete
             && exchange.MatchIn(profile).Resource is not ({ Divisible.IsEmpty: false } or { HoldsOthers: true });
         return planned with { Plan = isUndivided ? Composition.Undivided(chosen) : chosen, Chosen = chosen };
@@ -277,7 +277,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     {
         { Plan: { } plan and (SpreadPlan or AllPlan), Replicant: null } when mayReplicate && Composition.Spreads(plan)
             && IsMadeByAll(exchange, profile) =>
-            AskedOfAll(planned, Composition.Chosen(plan, mesh.Sites), exchange, profile),
+            AskedOfAll(planned, Composition.Chosen(plan, mesh.Sites, exchange.Origin.Service), exchange, profile),
         { Replicant: { Operator: ReplicationOperator.Divided } replicant, Asked: null or AllPlan } when IsRead(exchange.Request)
             && Division.Parse(replicant.Record?.Shares ?? "") is { Weights.Length: > 1 } division =>
             OfAllShares(planned, division),

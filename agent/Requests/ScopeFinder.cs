@@ -1,7 +1,5 @@
-using System.Collections.Frozen;
 using System.Text;
 using Cheops.Agent.Calls.Headers;
-using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -34,11 +32,11 @@ internal readonly record struct FoundScope(Scope? Scope, Workflow? Workflow, str
 /// else the listener's.
 /// </summary>
 /// <param name="scopes">Parses.</param>
-/// <param name="services">Tell whether their paths give scopes.</param>
+/// <param name="withOwnPaths">The services whose paths give no scopes.</param>
 /// <param name="workflows">Which workflows are under way.</param>
 /// <param name="callers">Goes by who calls, where a service carries nothing on.</param>
 internal sealed class ScopeFinder(
-    ScopeCache scopes, FrozenDictionary<string, LocalService> services, WorkflowTable workflows, CallingServices callers)
+    ScopeCache scopes, IReadOnlyCollection<string> withOwnPaths, WorkflowTable workflows, CallingServices callers)
 {
     /// <summary>Finds it. A prefix is taken off the target.</summary>
     public FoundScope Find(Exchange exchange, ServiceProfile profile)
@@ -46,7 +44,7 @@ internal sealed class ScopeFinder(
         var request = exchange.Request;
         var service = exchange.Origin.Service;
         var prefix = ScopePrefix.Split(request.Target, out var inPath, out var restStart);
-        if (prefix != ScopePrefixResult.Absent && services.TryGetValue(service, out var local) && !local.TakesPathScopes)
+        if (prefix != ScopePrefixResult.Absent && withOwnPaths.Contains(service))
             prefix = ScopePrefixResult.Absent;
         if (prefix == ScopePrefixResult.Invalid) return NotFound(PathScopes.Explain(RequestProblems.InvalidPrefix(), service));
         string? prefixText = null;

@@ -15,6 +15,9 @@ namespace Cheops.Agent.Requests;
 /// <param name="tokens">Finds whose a bearer token is.</param>
 internal sealed class UserFinder(string site, TokenUsers tokens)
 {
+    /// <summary>The services for which this site has listeners and no instance.</summary>
+    public IReadOnlyCollection<string> WithoutInstance { get; init; } = [];
+
     /// <summary>Establishes the user where another site is to act for them.</summary>
     /// <param name="exchange">The request.</param>
     /// <param name="profile">The profile of its service.</param>
@@ -28,6 +31,15 @@ internal sealed class UserFinder(string site, TokenUsers tokens)
         // A bearer token is good at the site that issued it. Here the service itself looks at it; elsewhere the agent
         // must know whose it is.
         if (plan is SitePlan { IsLocal: true } || BearerOf(exchange.Request) is not { } token) return default;
+
+        // No service here has issued it. One site may judge it, but it is not shown around.
+        if (WithoutInstance.Contains(exchange.Origin.Service))
+        {
+            return plan is SitePlan ? default : (null, RequestProblems.IdentityUnknown(
+                $"{site} has no instance of {exchange.Origin.Service} to identify the bearer token. "
+                + "Name only the token's own site in the scope, or use a client certificate"));
+        }
+
         try
         {
             var named = await tokens.FindAsync(proxy, exchange.Origin.Service, token, CancellationToken.None);

@@ -20,6 +20,13 @@ public sealed record AgentSettings
     /// <summary>The services of this site, at least one (<c>CHEOPS_SERVICES</c>), in the order in which they are named.</summary>
     public required ImmutableArray<ServiceSettings> Services { get; init; }
 
+    /// <summary>Those of them that have an instance here.</summary>
+    public IEnumerable<ServiceSettings> Offered => Services.Where(static service => service.Upstream is not null);
+
+    /// <summary>The names of the others.</summary>
+    public ImmutableArray<string> WithoutInstance =>
+        [.. Services.Where(static service => service.Upstream is null).Select(static service => service.Name)];
+
     /// <summary>The links to other sites.</summary>
     public MeshSettings Mesh { get; init; } = new();
 
@@ -69,14 +76,19 @@ public sealed record AgentSettings
     public ImmutableArray<SettingMistake> Warnings { get; init; } = [];
 
     /// <summary>The scopes of a service's creates that come without one.</summary>
-    public ImmutableArray<DefaultScope> DefaultScopesOf(string service)
+    public ImmutableArray<DefaultScope> DefaultScopesOf(string service) => Named(service)?.DefaultScopes ?? [];
+
+    /// <inheritdoc cref="ServiceSettings.FailOverAfter"/>
+    public TimeSpan? FailOverAfterOf(string service) => Named(service)?.FailOverAfter;
+
+    private ServiceSettings? Named(string service)
     {
         foreach (var one in Services)
         {
-            if (one.Name == service) return one.DefaultScopes;
+            if (one.Name == service) return one;
         }
 
-        return [];
+        return null;
     }
 }
 
@@ -92,8 +104,14 @@ public sealed record ServiceSettings
     /// <summary>Its further listeners, whose requests have a scope (<c>CHEOPS_SCOPED_LISTENERS</c>).</summary>
     public ImmutableArray<ScopedListener> ScopedListeners { get; init; } = [];
 
-    /// <summary>Where its instance is.</summary>
-    public required UpstreamAddress Upstream { get; init; }
+    /// <summary>Where its instance is; null at a site that has none, and sends all requests to other sites.</summary>
+    public required UpstreamAddress? Upstream { get; init; }
+
+    /// <summary>The same as it is written.</summary>
+    public string InstanceText => Upstream?.ToString() ?? Variables.NoInstance;
+
+    /// <summary>How long a site of <c>;</c> has until its response head (<c>CHEOPS_FAIL_OVER_AFTER</c>); null for the usual time.</summary>
+    public TimeSpan? FailOverAfter { get; init; }
 
     /// <summary>TLS on its listeners; null for plain HTTP.</summary>
     public ListenerTlsSettings? Tls { get; init; }

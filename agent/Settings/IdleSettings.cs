@@ -5,6 +5,12 @@ namespace Cheops.Agent.Settings;
 /// <summary>Finds settings that are valid, and have no effect beside the others.</summary>
 internal static class IdleSettings
 {
+    private static readonly string[] OfInstances =
+    [
+        Variables.UpstreamCa, Variables.UpstreamCert, Variables.UpstreamKey, Variables.ServiceCredential, Variables.DefaultScopes,
+        Variables.ForeignUsers, Variables.Users, Variables.Drift,
+    ];
+
     /// <param name="source">The settings as they are written.</param>
     /// <param name="settings">The settings, without a mistake.</param>
     /// <param name="assertsUsers">Whether the agent asserts users to a service.</param>
@@ -33,9 +39,12 @@ internal static class IdleSettings
         if (services.Length == 0)
             return name == Variables.Allow ? null : $"each service has its own {name}_…; remove this one, or one with a suffix";
 
+        if (OfInstances.Contains(general) && services.All(static service => service.Upstream is null))
+            return $"this site has no instance of {string.Join(", ", services.Select(static service => service.Name))}; remove it";
+
         // A credential's identity service is reached with the service's CA and certificate.
         if (general is Variables.UpstreamCa or Variables.UpstreamCert or Variables.UpstreamKey
-            && services.All(static service => !service.Upstream.Tls && service.CredentialFile is null))
+            && services.All(static service => service.Upstream is not { Tls: true } && service.CredentialFile is null))
         {
             return $"no instance that it applies to has TLS; write https:// in {Variables.Services}, or remove it";
         }

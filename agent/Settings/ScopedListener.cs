@@ -62,6 +62,12 @@ public sealed record ScopedListener(IPEndPoint Address, Scope Scope)
                         + NearestName.Hint(name, services));
                 }
 
+                if (service.Upstream is null && listener.Scope.LocationOf(service.Name) is SiteLocation { Labels.IsEmpty: true } only
+                    && (only.MentionsHere || only.Name == settings.Site))
+                {
+                    yield return Warning($"this site has no instance of {service.Name}, so requests are refused; name another site");
+                }
+
                 SettingMistake Warning(string text) => new(VariableOf(service.Name), $"{listener.Address}: {text}") { IsWarning = true };
             }
         }

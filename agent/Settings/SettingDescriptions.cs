@@ -50,7 +50,7 @@ internal static class SettingDescriptions
         cheops`. `cheops status` and the log name the changed variables that wait for a restart.
 
         While any changed variable needs a restart, changes to these variables wait for that restart too: `CHEOPS_PEERS`, `CHEOPS_JOIN`,
-        `CHEOPS_ADMIT`, `CHEOPS_PROOF`, `CHEOPS_TRUSTED_PROXIES` and `CHEOPS_DEFAULT_SCOPES`.
+        `CHEOPS_ADMIT`, `CHEOPS_PROOF`, `CHEOPS_TRUSTED_PROXIES`, `CHEOPS_DEFAULT_SCOPES` and `CHEOPS_FAIL_OVER_AFTER`.
 
         ## Certificate files
 

@@ -24,6 +24,7 @@ public static class SettingsChange
         yield return (Variables.Proof, $"{mesh.NeedsProof}");
         yield return (Variables.Join, settings.Join?.Inviter ?? "");
         yield return (Variables.TrustedProxies, settings.TrustedProxies);
+        yield return (Variables.FailOverAfter, string.Join(',', settings.Services.Select(service => service.FailOverAfter)));
         yield return (Variables.DefaultScopes, string.Join(
             ',', settings.Services.SelectMany(service => service.DefaultScopes.Select(one => $"{service.Name}@{one.Place}={one.Scope}"))));
     }
@@ -33,7 +34,7 @@ public static class SettingsChange
         var mesh = settings.Mesh;
         yield return (Variables.Site, settings.Site);
         yield return (Variables.Services,
-            string.Join(',', settings.Services.Select(service => $"{service.Name}@{string.Join('+', service.Listen)}={service.Upstream}")));
+            string.Join(',', settings.Services.Select(one => $"{one.Name}@{string.Join('+', one.Listen)}={one.InstanceText}")));
         yield return (Variables.ScopedListeners, string.Join(
             ',', settings.Services.SelectMany(service => service.ScopedListeners.Select(listener => $"{service.Name}@{listener}"))));
         yield return (Variables.MeshListen, $"{mesh.Listen}");

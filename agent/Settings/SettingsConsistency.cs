@@ -52,7 +52,7 @@ internal static class SettingsConsistency
         var all = ListenersOf(settings);
         foreach (var service in settings.Services)
         {
-            if (AddressOf(service.Upstream.Host) is not { } address) continue;
+            if (service.Upstream is null || AddressOf(service.Upstream.Host) is not { } address) continue;
             var at = new IPEndPoint(address, service.Upstream.Port);
             var loop = all.Find(one =>
                 one.Address.Equals(at) || (IsAny(one.Address.Address) && one.Address.Port == at.Port && IPAddress.IsLoopback(address)));

@@ -212,8 +212,8 @@ public sealed class SettingsReader
             if (known < 0)
                 services.Add(service);
             else if (services[known].Upstream != service.Upstream)
-                Mistake(Variables.Services, $"'{service.Name}' has two instances, {services[known].Upstream} and {service.Upstream}; "
-                    + $"a service has one at each site");
+                Mistake(Variables.Services, $"'{service.Name}' has two instances, {services[known].InstanceText} and "
+                    + $"{service.InstanceText}; a service has one at each site");
             else
                 services[known] = services[known] with { Listen = [.. services[known].Listen, .. service.Listen] };
         }
@@ -253,10 +253,9 @@ public sealed class SettingsReader
             Mistake(Variables.Services, $"'{Shown.Of(name)}' is not a valid service name; {NameRule}");
         if (HostPort.TryParseListen(entry[(at + 1)..equals].Trim(), out var listen) is { } wrong)
             Mistake(Variables.Services, $"{Shown.Of(name)}: {wrong}");
-        var upstream = ReadUpstream(name, entry[(equals + 1)..].Trim());
-        return _mistakes.Count > before || upstream is null
-            ? null
-            : new ServiceSettings { Name = name, Listen = [listen], Upstream = upstream };
+        var instance = entry[(equals + 1)..].Trim();
+        var upstream = instance.Equals(Variables.NoInstance, StringComparison.OrdinalIgnoreCase) ? null : ReadUpstream(name, instance);
+        return _mistakes.Count > before ? null : new ServiceSettings { Name = name, Listen = [listen], Upstream = upstream };
     }
 
     private UpstreamAddress? ReadUpstream(string service, string text)
@@ -265,7 +264,7 @@ public sealed class SettingsReader
         var scheme = text.IndexOf("://", StringComparison.Ordinal);
         if (scheme < 0 || text[..scheme].ToLowerInvariant() is not ("http" or "https"))
         {
-            Mistake(Variables.Services, $"{service}: the instance must be a URL that begins with http:// or https://");
+            Mistake(Variables.Services, $"{service}: the instance must be a URL that begins with http:// or https://, or none");
             return null;
         }
 
@@ -306,15 +305,19 @@ public sealed class SettingsReader
         RequireBoth(upstreamCert, upstreamKey);
         foreach (var (name, value) in new[] { ca, upstreamCert, upstreamKey })
         {
-            if (!service.Upstream.Tls && value is not null
+            if (service.Upstream is { Tls: false } && value is not null
                 && name.EndsWith("_" + Variables.SuffixOf(service.Name), StringComparison.Ordinal))
                 Mistake(name, $"{service.Name}'s instance is reached without TLS ({service.Upstream}); use https://, or remove this");
         }
 
-        return service with
+        service = service with
         {
             Tls = cert.Value is not null && key.Value is not null ? new ListenerTlsSettings(cert.Value, key.Value, clientCa.Value) : null,
             TakesPathScopes = ReadPathScopes(service.Name),
+            FailOverAfter = ReadFailOverAfter(service.Name),
+        };
+        return service.Upstream is null ? service : service with
+        {
             DefaultScopes = ReadDefaultScopes(service.Name),
             Drift = ReadDrift(service.Name),
             CredentialFile = ForService(Variables.ServiceCredential, service.Name).Value,
@@ -338,6 +341,15 @@ public sealed class SettingsReader
                 MistakeOnce(name, $"'{Shown.Of(value)}' is not report, repair or off");
                 return DriftMode.Report;
         }
+    }
+
+    private TimeSpan? ReadFailOverAfter(string service)
+    {
+        var (name, value) = ForService(Variables.FailOverAfter, service);
+        if (value is null or "off") return null;
+        if (WrittenTime.Read(value) is { TotalMilliseconds: > 0 and <= Bounds.ResponseTimeMaxMs } after) return after;
+        MistakeOnce(name, $"'{Shown.Of(value)}' is neither off nor a time from 1s to {Bounds.ResponseTimeMaxMs / 60_000}m, such as 2s");
+        return null;
     }
 
     private bool ReadPathScopes(string service)

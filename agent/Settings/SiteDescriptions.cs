@@ -27,6 +27,8 @@ internal static class SiteDescriptions
 
                 To give a service several listeners, repeat its entry with the same instance.
 
+                With the instance `none`, as in `shop@127.0.0.1:8080=none`, this site only uses the service of other sites.
+
                 A listener on `[::]:PORT` also serves IPv4. If another program uses that port for IPv4, the agent serves only IPv6, and logs
                 that.
                 """u8),
@@ -134,6 +136,19 @@ internal static class SiteDescriptions
                 The headers `Forwarded`, `X-Forwarded-Proto`, `X-Forwarded-Host`, `X-Forwarded-Port` and `X-Forwarded-Prefix` reach the
                 service only from these proxies. For other clients, the agent replaces or removes them. The agent refuses header names that
                 differ from these only by `_`, such as `X_Forwarded_Port`.
+                """u8),
+            new(Variables.FailOverAfter, ReloadAlone, "`off`", "2s",
+                "How long `;`, `around` and `fastest` wait for a site's response head before they try the next site."u8,
+                """
+                The range is `1s` to `10m`. It applies to GET, HEAD, OPTIONS, PUT and DELETE, while a later site is up. The site that was
+                left may still execute the request.
+
+                A response that has begun is never cut. Nor is an upgrade, or a request that may be a watch or a long poll:
+
+                - the parameters `watch`, `follow`, `stream`, `index`, `wait`, `waitIndex`, `feed`, `timeout`, `poll`, `longpoll` and
+                  `transport`, or one in the profile's `lists.watch`;
+                - the path segments `watch`, `wait`, `poll` and `longpoll`;
+                - `Accept: text/event-stream` or `Prefer: wait`.
                 """u8),
             new(Variables.PathScopes, Restart, "`on`", "off",
                 "Whether a path that begins with `/@` carries a scope."u8,

@@ -20,6 +20,9 @@ public static class Variables
     /// <summary>The program that serves the mesh when nothing else is said.</summary>
     public const string DefaultNatsServer = "nats-server";
 
+    /// <summary>What stands in the place of an instance's URL at a site that has none.</summary>
+    internal const string NoInstance = "none";
+
     internal const string Site = "CHEOPS_SITE";
     internal const string Services = "CHEOPS_SERVICES";
     internal const string Peers = "CHEOPS_PEERS";
@@ -53,6 +56,7 @@ public static class Variables
     internal const string PathScopes = "CHEOPS_PATH_SCOPES";
     internal const string DefaultScopes = "CHEOPS_DEFAULT_SCOPES";
     internal const string ScopedListeners = "CHEOPS_SCOPED_LISTENERS";
+    internal const string FailOverAfter = "CHEOPS_FAIL_OVER_AFTER";
     internal const string Drift = "CHEOPS_DRIFT";
     internal const string TakeOverAfter = "CHEOPS_TAKE_OVER_AFTER";
     internal const string TrustedProxies = "CHEOPS_TRUSTED_PROXIES";
@@ -62,7 +66,7 @@ public static class Variables
     public static ImmutableArray<string> PerService { get; } =
     [
         TlsCert, TlsKey, TlsClientCa, UpstreamCa, UpstreamCert, UpstreamKey, ServiceCredential, PathScopes, DefaultScopes, ScopedListeners,
-        Allow, ForeignUsers, Users, Admins, Drift,
+        Allow, ForeignUsers, Users, Admins, Drift, FailOverAfter,
     ];
 
     /// <summary>All of them, in the order in which people are told of them.</summary>

@@ -52,8 +52,11 @@ internal sealed class SpreadRequests(
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
         var (exchange, known) = (request.Exchange, mesh.Sites);
-        var read = ReadClassifier.Of(ReadRequest.Of(request));
-        Plan[] alternatives = [.. (plan is FirstPlan first ? first.Alternatives : [plan]).Select(one => Composition.Chosen(one, known))];
+        var service = request.Service;
+        var asked = ReadRequest.Of(request);
+        var read = ReadClassifier.Of(siteClient.HasInstance(service) ? asked : asked with { IsOfOwnUser = false });
+        Plan[] alternatives =
+            [.. (plan is FirstPlan first ? first.Alternatives : [plan]).Select(one => Composition.Chosen(one, known, service))];
         if (IsDryRun(request, read) && await _dryRuns.TryAsync(request, known)) return;
         if (alternatives is [var only] && MayBeStrongItem(request, read) && await TryStrongItemAsync(request, only, known)) return;
 
@@ -68,6 +71,8 @@ internal sealed class SpreadRequests(
             {
                 Aggregates = AggregatesOf(request, read, names),
             };
+            if (named > 1)
+                request = request with { Impatience = siteClient.ImpatienceOf(request, alternatives[(i + 1)..], trail.HasResponse) };
             if (await TryAsync(request, read, sites, alternatives[0]) || exchange.ClientGone) return;
 
             // A site that refuses the reader may have the resource. If no later alternative has it, this one gives the response.

@@ -81,6 +81,9 @@ internal sealed class SiteInfo
     /// <summary>The reason for each service that does not respond.</summary>
     public Dictionary<string, string>? NotAnswering { get; set; }
 
+    /// <summary>The services for which this site has listeners and no instance. Left out for other sites.</summary>
+    public string[]? WithoutInstance { get; set; }
+
     /// <summary>What that site allows this one, by service and <c>*</c>.</summary>
     public Dictionary<string, string>? Allows { get; set; }
 

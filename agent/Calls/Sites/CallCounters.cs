@@ -12,6 +12,9 @@ internal sealed class CallCounters(TimeProvider time)
     /// <summary>How quickly the sites have responded of late.</summary>
     public FastestOrders Fastest { get; } = new(time);
 
+    /// <summary>Where reads keep getting 5xx.</summary>
+    public ServerErrors Errors { get; } = new(time);
+
     /// <summary>What was sent to a service: its instance here when <paramref name="peer"/> is empty, else that of another site.</summary>
     public SendingCounters Sent(string service, string peer) =>
         _sendings.TryGetValue((service, peer), out var known)

@@ -1,4 +1,3 @@
-using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
 
@@ -15,10 +14,4 @@ internal sealed record LocalService(string Name, ServiceProfile Profile, Upstrea
 
     /// <summary>What it works on; null until its first request without a scope.</summary>
     public ServiceWork? Work { get; set; }
-
-    /// <summary>Whether a path that begins with <c>/@</c> gives a scope; else it is the service's own.</summary>
-    public bool TakesPathScopes { get; init; } = true;
-
-    /// <summary>What it did, as a client sees it.</summary>
-    public InterceptionCounters Counters { get; } = new();
 }

@@ -33,6 +33,12 @@ internal sealed class SiteClient(
 {
     private readonly HeadPreparation _preparation = new(new Passages(site, services.Keys));
 
+    /// <summary>The services for which this site has listeners and no instance.</summary>
+    public IEnumerable<string> WithoutInstance
+    {
+        init => _preparation = new(new Passages(site, services.Keys.Concat(value)));
+    }
+
     /// <summary>The field in which another site's agent gets <see cref="PlannedRequest.Chosen"/>.</summary>
     public static ReadOnlySpan<byte> ChosenField => "cheops-chosen"u8;
 
@@ -60,6 +66,12 @@ internal sealed class SiteClient(
     /// <summary>Gets the times of the calls whose scope has <c>fastest</c>.</summary>
     public FastestOrders Fastest => counters.Fastest;
 
+    /// <summary>Where reads keep getting 5xx.</summary>
+    public ServerErrors Errors => counters.Errors;
+
+    /// <summary>A service's <c>CHEOPS_FAIL_OVER_AFTER</c>; null for off.</summary>
+    public Func<string, TimeSpan?> FailOverAfter { get; init; } = static _ => null;
+
     /// <summary>Names the users of other sites.</summary>
     public ForeignUsers Users { get; init; } = new(site, mesh, signer: null);
 
@@ -68,7 +80,28 @@ internal sealed class SiteClient(
 
     /// <summary>Sends a request to one site and reads its answer up to the head. The caller owns the call.</summary>
     public ValueTask<Call> TryAsync(in PlannedRequest request, string at) =>
-        request.Workflow is { Scope.HasFastest: true } && IsTimed(request) ? TryTimedAsync(request, at) : TryAtAsync(request, at);
+        request.Impatience?.WhyPassedOver(at) is { } reason ? new(Call.PassedOver(request.Exchange, reason))
+        : request.Workflow is { Scope.HasFastest: true } && IsTimed(request) ? TryTimedAsync(request, at)
+        : TryAtAsync(request, at);
+
+    /// <summary>When a request leaves a site for later alternatives. Only what goes on after a lost response stops waiting.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="later">Those alternatives.</param>
+    /// <param name="hasResponse">Whether an earlier alternative's application has responded.</param>
+    public Impatience ImpatienceOf(in PlannedRequest request, IEnumerable<Plan> later, bool hasResponse)
+    {
+        var head = request.Exchange.Request;
+        var after = head.IsIdempotent ? FailOverAfter(request.Service) : null;
+        return new(mesh, request.Service, later)
+        {
+            HasResponse = hasResponse,
+            IsRead = head is { IsIdempotent: true, Method: not (Proto.Http.HttpMethod.Put or Proto.Http.HttpMethod.Delete) },
+            TimeMax = after is null || LongWaits.MayBe(head, request.Exchange.Target, request.Profile) ? null : after,
+        };
+    }
+
+    /// <summary>Whether this site has an instance of a service.</summary>
+    public bool HasInstance(string service) => services.ContainsKey(service);
 
     // An upload's time is its client's, and a strong read's is its group's.
     private static bool IsTimed(in PlannedRequest request) => !request.IsStrong && request.Exchange is { Origin.Link: null } exchange
@@ -225,8 +258,10 @@ internal sealed class SiteClient(
             call.Begin(request, rewriting, service.Pool, asFrontProxy);
             _preparation.Prepare(request, call.Edits, asFrontProxy ? AssertedHere(request) : null, isRead: rewriting is not null);
             var body = rewriting is null ? request.OpenBody() : rewriting.Body();
+            using var wait = HeadWait.Begin(request, site, connection);
             var failure = await call.SendAsync(body);
-            if (failure == CallFailure.None)
+            var whyLeft = wait?.End();
+            if (failure == CallFailure.None && whyLeft is null)
             {
                 sent.End(begun, exchange, AttemptKind.Answered, connection.Answer.Status);
                 NoteInWorkflow(request, connection.Answer);
@@ -235,8 +270,8 @@ internal sealed class SiteClient(
                 return call;
             }
 
-            var again = !retried && MayResend(request, failure, connection, body);
-            call.Failed(failure, service.Name);
+            var again = !retried && whyLeft is null && MayResend(request, failure, connection, body);
+            Conclude(call, failure, service.Name, whyLeft);
             if (!again)
             {
                 sent.End(begun, exchange, AttemptKind.Lost);
@@ -298,6 +333,9 @@ internal sealed class SiteClient(
         {
             await mesh.ReachAsync(there);
             var known = mesh.Sites.Named(there);
+
+            // A site without a standing link has told of its services only now.
+            if (request.Impatience?.WhyPassedOver(there) is { } reason) return Call.PassedOver(exchange, reason);
             named = await NameAsync(request, there, known);
             if (named.Problem is { } notAllowed)
             {
@@ -322,12 +360,14 @@ internal sealed class SiteClient(
         }
 
         // There it is the request as the client sent it.
-        var call = BeginWithAgent(request, channel, named.Rewriting);
+        var connection = BeginWithAgent(request, channel, named.Rewriting);
+        var call = connection.Call;
         _preparation.Prepare(request, call.Edits, asserted: null, isRead: false, isForSite: true);
         call.Edits.RemovedNames.AddRange(named.Withheld);
         if (request.Question is { Shared: true }) call.Edits.Added.Add(SharedField, SharedAsMarks);
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
-        Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
+        using var wait = HeadWait.Begin(request, there, connection);
+        Conclude(call, await call.SendAsync(request.OpenBody()), request.Service, wait?.End());
         if (call.HasAnswer && !request.IsProbe) NoteInWorkflow(request, there, call);
         if (VerdictIn(call, named) is > 0 and var status) Sees?.SeeOf(there, request, status);
         sent.End(begun, exchange, call.Outcome.Kind, call.HasAnswer ? call.Answer.Status : 0);
@@ -355,20 +395,22 @@ internal sealed class SiteClient(
     /// <summary>Sends a request, unchanged, to a handler within this agent. The caller owns the call.</summary>
     public static async ValueTask<Call> TryWithinAsync(PlannedRequest request, IExchangeHandler handler)
     {
-        var call = BeginWithAgent(request, request.Exchange.ConnectTo(handler));
+        var call = BeginWithAgent(request, request.Exchange.ConnectTo(handler)).Call;
         return Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
     }
 
-    private static Call BeginWithAgent(in PlannedRequest request, Channel channel, Rewriting? rewriting = null)
+    private static UpstreamConnection BeginWithAgent(in PlannedRequest request, Channel channel, Rewriting? rewriting = null)
     {
         var connection = new UpstreamConnection(channel, request.Exchange.Deadlines);
         connection.Answer.IsFromAgent = true;
         connection.Call.Begin(request, rewriting, null, false);
-        return connection.Call;
+        return connection;
     }
 
-    private static Call Conclude(Call call, CallFailure failure, string service) =>
-        failure == CallFailure.None ? call.Answered(OutcomeOf(call.Answer)) : call.Failed(failure, service);
+    private static Call Conclude(Call call, CallFailure failure, string service, string? whyLeft = null) =>
+        whyLeft is not null ? call.Left(whyLeft)
+        : failure == CallFailure.None ? call.Answered(OutcomeOf(call.Answer))
+        : call.Failed(failure, service);
 
     private StreamOpening OpeningOf(in PlannedRequest request, string there, SiteStatus? known, NamedCall named) => new()
     {

@@ -85,6 +85,7 @@ internal sealed class OwnStatus(MeshOptions options)
         Services = _services,
         Troubles = _troubles,
         Failing = _failing,
+        WithoutInstance = options.WithoutInstance,
         AgentVersion = options.AgentVersion,
         Incarnation = _data.Incarnation,
         SealingKey = _data.SealingKey,

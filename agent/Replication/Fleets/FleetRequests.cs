@@ -58,6 +58,8 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
                 403, $"{entry} cannot use a fleet's scope, since it is not an admin site (CHEOPS_ADMINS). Send the request {where}");
         }
 
+        if ((fleet is null || fleet.Author is not null) && context.Mesh.Sites.LacksInstance(request.Service))
+            return FleetProblems.Refused(422, $"{context.Site} has no instance of {request.Service}, so it cannot be a fleet's author");
         if (fleet is not null)
             return WhyUnfit(request.Service, named.Labels, fleet) is { } unfit ? FleetProblems.Refused(409, unfit) : null;
         if (site.IsUnproven(named.Name))

@@ -128,6 +128,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
     /// <summary>Sites that have told nothing of themselves since the others' start.</summary>
     public HashSet<string> Unheard { get; } = [];
 
+    /// <summary>Sites whose services the others have not heard since their start.</summary>
+    public HashSet<string> Untold { get; } = [];
+
     /// <summary>Sites to which links are made on demand, and that nobody has reached yet.</summary>
     public HashSet<string> Idle { get; } = [];
 
@@ -161,7 +164,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         private readonly SimulatedSites _all;
         private readonly Deadlines _deadlines;
-        private readonly RequestParts _parts;
+        private RequestParts _parts;
         private IExchangeHandler _handler;
         private readonly Dictionary<string, UpstreamPool> _pools = [];
 
@@ -190,6 +193,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Owner = static (address, _, _) =>
                     address.StartsWith(OfService, StringComparison.Ordinal) ? address[OfService.Length..] : null,
                 DefaultScopes = _ => DefaultScopes,
+                FailOverAfter = _ => FailOverAfter,
             };
             _handler = RequestComposition.Compose(_parts);
         }
@@ -198,6 +202,19 @@ internal sealed class SimulatedSites : IAsyncDisposable
         public void HandleBy(Func<SiteClient, IExchangeHandler> make) =>
             _handler = make(
                 new SiteClient(Name, _parts.Services, this, _parts.Workflows, _parts.Calls, ids: null, new Lending(_parts.Loans)));
+
+        /// <summary>From now on it has only a listener for a service.</summary>
+        public void DropInstance(string service)
+        {
+            var others = _parts.Services.Where(one => one.Key != service).ToFrozenDictionary();
+            _parts = _parts with { Services = others, WithoutInstance = [service] };
+            ComposeHandler();
+        }
+
+        public TimeSpan? FailOverAfter { get; set; }
+
+        /// <summary>The services of sites that are not heard.</summary>
+        public SiteKeys SiteServices { get; } = SiteKeys.InMemory();
 
         /// <summary>What is kept of resources that sites know of each other.</summary>
         public SmallFiles KnownFiles { get; } = new(null);
@@ -321,6 +338,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Renewal = new(() => EncryptFilesAnew(), Renewal.Enqueue),
                 SiteKeys = SiteKeys,
                 SiteUsers = SiteUsers,
+                SiteServices = SiteServices,
                 Credentials = Credentials,
                 Deadlines = _deadlines,
                 Time = _all.Time,
@@ -474,7 +492,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 IsOccasional = _all.Idle.Contains(site),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,
                 HoldsReplicants = _all._sites[site].Replication?.Index.Any == true,
-                Services = _pools.Keys.ToImmutableDictionary(service => service, _ => ""),
+                Services = _all._sites[site]._parts.Services.Keys.Where(_ => !_all.Untold.Contains(site))
+                    .ToImmutableDictionary(service => service, _ => ""),
+                WithoutInstance = site == Name ? _parts.WithoutInstance : [],
                 Troubles = _all._sites[site].Troubles,
                 Failing = _all._sites[site].Failing,
             }),

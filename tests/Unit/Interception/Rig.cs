@@ -42,12 +42,13 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
         var profiles = ProfileLoader.Combine([], out _);
         var services = new Dictionary<string, LocalService>
         {
-            [Service] = new(Service, profiles.For(Service), Pool) { TakesPathScopes = takesPathScopes },
+            [Service] = new(Service, profiles.For(Service), Pool),
         }.ToFrozenDictionary();
         handler ??= RequestComposition.Compose(new RequestParts
         {
             Site = "Here",
             Services = services,
+            WithOwnPaths = takesPathScopes ? [] : [Service],
             Profiles = profiles,
             Mesh = this,
             Workflows = new WorkflowTable(

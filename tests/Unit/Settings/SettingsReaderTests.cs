@@ -94,7 +94,7 @@ public sealed class SettingsReaderTests
         var kube = settings.Services[0];
         Assert.Equal([IPEndPoint.Parse("[::1]:6443"), IPEndPoint.Parse("127.0.0.1:6443")], kube.Listen.AsEnumerable());
         Assert.Equal(new UpstreamAddress(true, "kube.internal", 443), kube.Upstream);
-        Assert.Equal("http://[fd00::1]:80", settings.Services[1].Upstream.ToString());
+        Assert.Equal("http://[fd00::1]:80", settings.Services[1].InstanceText);
     }
 
     [Fact]

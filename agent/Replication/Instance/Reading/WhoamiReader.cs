@@ -34,6 +34,8 @@ internal sealed class WhoamiReader(
         await Scheduling.Yield();
         if (request.Profile.Whoami is not { } whoami)
             return (null, Unnamed(403, $"the profile of {request.Service} at {context.Site} has no 'whoami'"));
+        if (context.Mesh.Sites.LacksInstance(request.Service))
+            return (null, Unnamed(403, $"{context.Site} has no instance of {request.Service} to ask who the user is"));
 
         var user = operations.Read(Principal.ClientOf(request, [context.Site], credentials), new(request.Service, whoami.Target, ""), "");
         using var deadline = context.DeadlineIn(Bounds.OwnCallTimeMaxMs, context.Closing);
