@@ -64,7 +64,8 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
     {
         if (executed is null) return RecordStepAsync(state, SiteResult.Skipped, new ServiceResult(0, "", ""));
 
-        if (!state.View.IsGivenUp) NoteDoubt(state.Id, new OperationInDoubt(state.View, Excerpts.Quoted(executed)));
+        _unapplied[state.Id] = true;
+        if (!state.View.IsGivenUp) parts.Events.Publish(new OperationInDoubt(state.View, Excerpts.Quoted(executed)));
         return RecordStepAsync(state, SiteResult.InDoubt, executed);
     }
 
@@ -86,13 +87,7 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
 
     private void NoteIfUnapplied(OperationState state, ExecutionOutcome outcome)
     {
-        if (outcome.SiteResult == SiteResult.Failed) _unapplied[state.Id] = true;
-        if (outcome.Kind == OutcomeKind.InDoubt) NoteDoubt(state.Id, OperationInDoubt.Of(state.View, outcome.Result));
-    }
-
-    private void NoteDoubt(OperationId id, ReplicationEvent doubt)
-    {
-        _unapplied[id] = true;
-        parts.Events.Publish(doubt);
+        if (outcome.SiteResult is SiteResult.Failed or SiteResult.InDoubt) _unapplied[state.Id] = true;
+        if (outcome.Kind == OutcomeKind.InDoubt) parts.Events.Publish(OperationInDoubt.Of(state.View, outcome.Result));
     }
 }
