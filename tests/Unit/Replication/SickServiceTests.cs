@@ -339,7 +339,8 @@ public sealed class SickServiceTests : CommandedSites
             statuses.Add(PairOfSites.StatusOf(await WithinAsync(2000, "Site2", "POST", "/v1/products", $"{{'id':'p{number}'}}")));
         Assert.Equal([500, 500, 500, 201, 201], statuses);
         await Sites.PassAsync(1000);
-        Assert.Equal("shop", Sites["Site2"].Failing);
+        var beside = await WithinAsync(200, "Site1", "POST", "/v1/products", "{'id':'rice'}");
+        Assert.Contains("at Site2: not applied yet: shop keeps failing", beside.ToString(), StringComparison.Ordinal);
 
         _failsAfterExecuting = null;
         await QuietAsync();

@@ -23,7 +23,7 @@ internal sealed class AwaitReplicas(ReplicationContext context) : IWriteStep
     {
         if (operation.IsFinished || operation.Decision is null || write.Policy.ReplicaWaitMs is not { } policyMs) return operation;
         var awaited = context.Mesh.Sites
-            .Where(site => site.IsUpAndWritable && !site.Troubles.ContainsKey(operation.Key.Service))
+            .Where(site => site.IsHealthyFor(operation.Key.Service))
             .Select(site => site.Name)
             .ToHashSet();
 

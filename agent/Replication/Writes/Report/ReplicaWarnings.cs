@@ -118,6 +118,7 @@ internal static class ReplicaWarnings
 
         if (site.Troubles.TryGetValue(operation.Key.Service, out var trouble))
             return $"not applied yet: {operation.Key.Service} does not respond ({trouble})";
+        if (site.IsFailing(operation.Key.Service)) return $"not applied yet: {operation.Key.Service} keeps failing changes there";
 
         // WarnOfRuns has the warning of a change that waits for a run.
         if (facts.IsOwn && AwaitedRun.Of(operation, site.Name).Count > 0) return null;
