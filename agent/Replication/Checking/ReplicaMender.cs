@@ -67,15 +67,46 @@ internal sealed class ReplicaMender(
     public async Task<MendResult> MendAsync(ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
     {
         var result = await MendByVerdictAsync(key, site, mode, cancellation);
-        if (mode == MendMode.Automatic || result.State is not (MendState.Right or MendState.Mended) || !IsUnverified()) return result;
+        return mode != MendMode.Automatic && result.State is MendState.Right or MendState.Mended
+            && index.Find(key) is { } record && groups.Find(record.Group) is { } group && group.BacklogOf(key).IsUnverifiedAt(site)
+            ? await UndoGivenUpAsync(group, record, site, mode, cancellation) ?? result
+            : result;
+    }
 
-        // A verdict covers only the fields that accepted changes have written.
-        await givenUp.VerifyAsync(index.Find(key)!, cancellation);
-        return !IsUnverified() ? result : new(
-            MendState.Unmended,
-            $"{site} may have a change that was given up. Name the right site: {key.Advice("repair", "--from", "SITE")}");
+    // A verdict covers only the fields that accepted changes have written. Null when the replica turns out to be equal.
+    private async Task<MendResult?> UndoGivenUpAsync(
+        ISiteGroup group, ReplicantRecord record, string site, MendMode mode, CancellationToken cancellation)
+    {
+        const string Suspected = "may have a change that was given up";
+        await givenUp.VerifyAsync(record, cancellation);
+        if (group.BacklogOf(record.Key) is var backlog && !backlog.IsUnverifiedAt(site)) return null;
+        if (mode == MendMode.Look) return new(MendState.Wrong, Suspected);
 
-        bool IsUnverified() => index.Find(key) is { } record && groups.Find(record.Group)?.BacklogOf(key).IsUnverifiedAt(site) == true;
+        // With a finding on another site, this site's replica is no sure measure.
+        var isRight = !backlog.HasFailedAt(context.Site) && index.Notes.FindingOn(record) is null;
+        var request = new RepairRequest(RepairTrigger.SiteCommand, group, record) { Target = site };
+        if (isRight && await RepairAsync(request, finding: null, cancellation) is { } unmended) return unmended;
+        return !group.BacklogOf(record.Key).IsUnverifiedAt(site)
+            ? new(MendState.Mended, "had a change that was given up")
+            : new(MendState.Unmended, $"{site} {Suspected}. Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");
+    }
+
+    // Null when the target has this site's state.
+    private async Task<MendResult?> RepairAsync(RepairRequest request, Finding? finding, CancellationToken cancellation)
+    {
+        try
+        {
+            var lacking = await outcomes.FinishAsync(request, await outcomes.RunAsync(request, cancellation), cancellation);
+            if (lacking.Find(one => one.Site == request.Target || one.Site == context.Site) is { } shortfall)
+                return shortfall.IsFinal ? Refused(shortfall, finding, request.Record!) : new(MendState.Postponed, shortfall.Reason);
+        }
+        catch (CommandException e)
+        {
+            return new(e.IsTransient || e.Status == 503 ? MendState.Postponed : MendState.Unmended, e.Message);
+        }
+
+        checks.Forget(request.Key, but: []);
+        return null;
     }
 
     private async Task<MendResult> MendByVerdictAsync(ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
@@ -94,26 +125,15 @@ internal sealed class ReplicaMender(
             return new(MendState.Postponed, $"the replica at {context.Site} is not right") { Source = judgement.Right.FirstOrDefault("") };
 
         var own = index.Differences.NamesAt(record, site);
-        try
+        var request = new RepairRequest(mode == MendMode.Automatic ? RepairTrigger.Drift : RepairTrigger.SiteCommand, group, record)
         {
-            var request = new RepairRequest(mode == MendMode.Automatic ? RepairTrigger.Drift : RepairTrigger.SiteCommand, group, record)
-            {
-                Target = site,
+            Target = site,
 
-                // A client's change may replace such a resource too.
-                Recreates = kind is { ChangesId: true },
-                Fields = FieldsFor(judgement.Verdict, record, isMissing: !finding.Missing.IsEmpty),
-            };
-            var lacking = await outcomes.FinishAsync(request, await outcomes.RunAsync(request, cancellation), cancellation);
-            if (lacking.Find(one => one.Site == site || one.Site == context.Site) is { } shortfall)
-                return shortfall.IsFinal ? Refused(shortfall, finding, record) : new(MendState.Postponed, shortfall.Reason);
-        }
-        catch (CommandException e)
-        {
-            return new(e.IsTransient || e.Status == 503 ? MendState.Postponed : MendState.Unmended, e.Message);
-        }
-
-        checks.Forget(key, but: []);
+            // A client's change may replace such a resource too.
+            Recreates = kind is { ChangesId: true },
+            Fields = FieldsFor(judgement.Verdict, record, isMissing: !finding.Missing.IsEmpty),
+        };
+        if (await RepairAsync(request, finding, cancellation) is { } unmended) return unmended;
         var concluded = await ConcludeAsync(record, site, finding, own);
         return mode == MendMode.Automatic ? concluded : await WithPartsAsync(concluded, record, site);
     }
@@ -131,9 +151,9 @@ internal sealed class ReplicaMender(
             + $"Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");
     }
 
-    private MendResult Refused(Shortfall shortfall, Finding finding, ReplicantRecord record)
+    private MendResult Refused(Shortfall shortfall, Finding? finding, ReplicantRecord record)
     {
-        if (!finding.Missing.IsEmpty) return new(MendState.Unmended, shortfall.Reason);
+        if (finding is { Missing.IsEmpty: false }) return new(MendState.Unmended, shortfall.Reason);
         var mayRecreate = !index.Notes.Of(record).Has(NoteMarks.OtherForm)
             && context.ResourceOf(record) is var kind and not { WhyNeverCopied: not "" } && !ReplicaOverwriter.HoldsMore(kind);
         var recreation = mayRecreate ? $", or run {record.Key.Advice("repair", "--from", context.Site, "--recreate")}" : "";

@@ -141,6 +141,18 @@ public sealed class SickServiceTests : CommandedSites
         Assert.Equal(("3, 3, 3", colours), (Seen("price"), Seen("colour")));
     }
 
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site2")]
+    public async Task A_repair_of_the_site_undoes_a_field_that_no_accepted_change_has_written(string askedAt)
+    {
+        var id = await GiveUpAsync("&", executes: true);
+
+        await SucceedsAsync(CommandAsync("mend", "site=Site2", askedAt));
+
+        Assert.Equal(("none, none, none", "givenUp: skipped, skipped, skipped"), (Seen("colour"), await StateOfAsync(id)));
+    }
+
     [Fact]
     public async Task A_repair_from_a_site_whose_replica_is_equal_verifies_it()
     {
