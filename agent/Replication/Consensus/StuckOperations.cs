@@ -62,7 +62,7 @@ internal sealed class StuckOperations
 
     private List<(Obstacle, OperationView)> ObstaclesIn(GroupRunner runner, GroupState state)
     {
-        var waiting = state.UndecidedAt(Site).DistinctBy(static own => own.Key)
+        var waiting = state.UndecidedAt(Site).Reverse().DistinctBy(static own => own.Key)
             .Select(own => state.QueueOf(own.Key).TakeWhile(ahead => ahead != own));
         var ofOthers = runner.Awaited.Select(id => state.TryFind(id, out var awaited) ? state.QueueOf(awaited.Key) : []);
         return
