@@ -33,13 +33,7 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
             return Mistaken(text, error);
         var request = new PlanRequest { Service = service, Scope = scope, Origin = RequestOrigin.Client };
         var result = planner.Plan(request, sites);
-        var notes = result.Notes;
-        if (result.Plan is { } whole && Composition.Chosen(whole, sites) is var chosen && Composition.WhyNotDivided(chosen) is { } why)
-            notes = notes.Add($"new resources that would be divided are refused: {why.Detail}");
-        if (result.Plan is AllPlan all && GroupSize.WhyTooLarge(Composition.SitesOf(Composition.Chosen(all, sites)).Length) is { } limit)
-            notes = notes.Add($"creates are refused: {limit}");
-        if (result.Plan is { } plan && profile is not null)
-            notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];
+        var notes = result.Plan is { } plan ? [.. result.Notes, .. NotesOn(plan, scope, service, planner, sites, profile)] : result.Notes;
         if (!defaults.IsDefaultOrEmpty) notes = notes.Add($"creates in {service} without a scope use {string.Join(", ", defaults)}");
         if (result.Plan is { } first) notes = [.. notes, .. FailoverNotes.Of(first, service, planner, sites)];
         if (isLive) notes = [.. notes, .. OfferingSites.Notes(service, planner.TableOf(sites))];
@@ -52,6 +46,18 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
             result.IsPlanned,
             TextOf(scope, service, planner.Site, result, obstacle, measured, speeds, notes),
             JsonOf(ResponseOf(scope, service, planner.Site, result, obstacle, measured, speeds, notes)));
+    }
+
+    // What the plan means for new resources, and for other services.
+    private static IEnumerable<string> NotesOn(
+        Plan plan, Scope scope, string service, Planner planner, ImmutableArray<SiteStatus> sites, ServiceProfile? profile)
+    {
+        var chosen = Composition.Chosen(plan, sites);
+        if (Composition.WhyNotDivided(chosen) is { } why) yield return $"new resources that would be divided are refused: {why.Detail}";
+        if (plan is AllPlan && GroupSize.WhyTooLarge(Composition.SitesOf(chosen).Length) is { } limit)
+            yield return $"creates are refused: {limit}";
+        if (profile is null) yield break;
+        foreach (var note in new Companions(planner).Explain(profile, service, plan, scope, sites)) yield return note;
     }
 
     private sealed record Measurement(string From, string To, TimeSpan RoundTrip, TimeSpan? Age, SiteState State);

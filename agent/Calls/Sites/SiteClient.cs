@@ -207,6 +207,13 @@ internal sealed class SiteClient(
     public ValueTask<Call> AskAsync(in PlannedRequest request, string at, Question question) =>
         TryAsync(request with { Question = question }, at);
 
+    private void NoteArrival(in PlannedRequest request, LocalService service)
+    {
+        var exchange = request.Exchange;
+        if (request.Workflow is null) exchange.CountUnscoped(service.Work ??= workflows.WorkOf(service.Name));
+        else Lending.Borrow(request.Workflow, lending.OfChanged(exchange, service.Name, request.Profile));
+    }
+
     [AsyncMethodBuilder(typeof(ReusedMethodBuilder<>))]
     private async ValueTask<Call> TryHereAsync(PlannedRequest request)
     {
@@ -214,8 +221,7 @@ internal sealed class SiteClient(
         if (!services.TryGetValue(request.Service, out var service))
             return new Call(exchange, CallProblems.UnknownService(site, request.Service));
         using var visit = request.Workflow is null ? default : workflows.Visit(request.Workflow, service.Name);
-        if (request.Workflow is null) exchange.CountUnscoped(service.Work ??= workflows.WorkOf(service.Name));
-        else Lending.Borrow(request.Workflow, lending.OfChanged(exchange, service.Name, request.Profile));
+        NoteArrival(request, service);
         var asFrontProxy = request.User is not null && request.Profile.Identity == IdentityRule.FrontProxy;
         Rewriting? rewriting = null;
         var isTranslated = ids?.IsNeeded(request.Profile, request.Service) == true;

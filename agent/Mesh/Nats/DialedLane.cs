@@ -5,7 +5,6 @@ using System.Text;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;
 

@@ -79,21 +79,7 @@ internal sealed class SiteReturns
         var status = context.Mesh.Sites.FirstOrDefault(known => known.Name == site);
         if (status is not ({ IsSelf: true } or { State: SiteState.Up })) return $"{site} is down";
         if (runner.Group!.Removed.Contains(site) && WhyNotAllowed(runner, site) is { } refusal) return refusal;
-
-        // An old member would go on leaving the site out.
-        string[] old = [.. runner.Replicas.MembersLacking(PeerFeature.Returns)];
-        if (!status.IsSelf && !status.Has(PeerFeature.Returns)) old = [.. old.Union([site])];
-        if (old.Length > 0)
-            return $"the agent of {string.Join(" and ", old)} is too old to let a site rejoin. Upgrade {string.Join(" and ", old)} first";
-        if (!status.IsSelf && !status.Has(PeerFeature.GivingUp) && runner.Read(HasGivenUp))
-            return $"the agent of {site} is too old to read the log of a group that has given up a change. Upgrade {site} first";
-        var isTooOld = false;
-        if (!status.IsSelf && !status.Has(PeerFeature.WideUsers))
-            _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.HasWideUser));
-        if (isTooOld) return UserNames.UpgradeFirst(site);
-        if (!status.IsSelf && !status.Has(PeerFeature.Operators))
-            _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.Operator == Operation.Strong));
-        if (isTooOld) return ReplicationProblems.LacksOperator([site], ReplicationOperator.Strong);
+        if (WhyTooOld(runner, status) is { } upgrade) return upgrade;
 
         using var deadline = context.GroupDeadlineIn(ReturnTimeMaxMs, cancellation);
         try
@@ -138,6 +124,25 @@ internal sealed class SiteReturns
         await runner.Proposer.ProposeAsync(new ReturnedEntry(_parts.Site, KeepsReplicas: !runner.HasInherited), _parts.Closing);
         _parts.Events.Publish(new SiteIsBack(runner.Founding.Sites));
         return WorkResult.Done;
+    }
+
+    private string? WhyTooOld(GroupRunner runner, SiteStatus status)
+    {
+        // An old member would go on leaving the site out.
+        var site = status.Name;
+        string[] old = [.. runner.Replicas.MembersLacking(PeerFeature.Returns)];
+        if (!status.IsSelf && !status.Has(PeerFeature.Returns)) old = [.. old.Union([site])];
+        if (old.Length > 0)
+            return $"the agent of {string.Join(" and ", old)} is too old to let a site rejoin. Upgrade {string.Join(" and ", old)} first";
+        if (!status.IsSelf && !status.Has(PeerFeature.GivingUp) && runner.Read(HasGivenUp))
+            return $"the agent of {site} is too old to read the log of a group that has given up a change. Upgrade {site} first";
+        var isTooOld = false;
+        if (!status.IsSelf && !status.Has(PeerFeature.WideUsers))
+            _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.HasWideUser));
+        if (isTooOld) return UserNames.UpgradeFirst(site);
+        if (!status.IsSelf && !status.Has(PeerFeature.Operators))
+            _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.Operator == Operation.Strong));
+        return isTooOld ? ReplicationProblems.LacksOperator([site], ReplicationOperator.Strong) : null;
     }
 
     private static bool HasGivenUp(GroupState state) => state.Open.Concat(state.RecentlyFinished).Any(static one => one.View.IsGivenUp);

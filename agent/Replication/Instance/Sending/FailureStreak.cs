@@ -1,4 +1,3 @@
-using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Sending;

@@ -256,20 +256,7 @@ internal sealed class InstanceClient(
             var trace = Spans is null ? OperationTrace.PassedOnFrom(operation) : OperationSpans.ContextOf(operation);
             using var visit = workflows?.Enter(operation, trace?.Parent ?? default, ref request);
             var call = trace is null ? null : Trace(operation, trace, visit?.Workflow, ref request);
-            var failures = operation.Method == "GET" ? null : limiters.Of(request.Service).Failures;
-            ServiceReply? ended = null;
-            failures?.NoteSent(operation.Id);
-            try
-            {
-                ended = reply = receive is null
-                    ? await service.SendAsync(request, cancellation)
-                    : await service.ReadAsync(request, receive, cancellation);
-            }
-            finally
-            {
-                failures?.NoteEnded(operation.Id, ended, isWrite: request is { Method: not ("GET" or "HEAD"), IsDryRun: false });
-            }
-
+            reply = await ExchangeAsync(operation, request, receive, cancellation);
             call?.End(reply.Response?.Status ?? 0, hasReached: reply.Kind != ReplyKind.Unreachable);
             reply = visit?.See(reply) ?? reply;
             limiters.Of(request.Service).Report(reply);
@@ -279,6 +266,24 @@ internal sealed class InstanceClient(
         return TrailingSlash.IsAskedFor(reply.Response, request.Target.Span)
             ? await SendAsAsync(operation, caller, build, receive, cancellation, needsSlash: true)
             : await AsDeclaredAsync(operation, caller, request, reply, cancellation);
+    }
+
+    // The agent's own reads say nothing of how the service bears changes.
+    private async ValueTask<ServiceReply> ExchangeAsync(
+        Operation operation, InstanceRequest request, Func<ReadOnlyMemory<byte>, ValueTask>? receive, CancellationToken cancellation)
+    {
+        var failures = operation.Method == "GET" ? null : limiters.Of(request.Service).Failures;
+        ServiceReply? reply = null;
+        failures?.NoteSent(operation.Id);
+        try
+        {
+            reply = await (receive is null ? service.SendAsync(request, cancellation) : service.ReadAsync(request, receive, cancellation));
+            return reply.Value;
+        }
+        finally
+        {
+            failures?.NoteEnded(operation.Id, reply, isWrite: request is { Method: not ("GET" or "HEAD"), IsDryRun: false });
+        }
     }
 
     private ValueTask<ServiceReply> AsDeclaredAsync(

@@ -1,4 +1,3 @@
-using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto;

@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
