@@ -207,6 +207,9 @@ internal sealed class SiteClient(
     public ValueTask<Call> AskAsync(in PlannedRequest request, string at, Question question) =>
         TryAsync(request with { Question = question }, at);
 
+    private static bool IsSentAsFrontProxy(in PlannedRequest request) =>
+        request.User is not null && request.Profile.Identity == IdentityRule.FrontProxy;
+
     private void NoteArrival(in PlannedRequest request, LocalService service)
     {
         var exchange = request.Exchange;
@@ -222,7 +225,7 @@ internal sealed class SiteClient(
             return new Call(exchange, CallProblems.UnknownService(site, request.Service));
         using var visit = request.Workflow is null ? default : workflows.Visit(request.Workflow, service.Name);
         NoteArrival(request, service);
-        var asFrontProxy = request.User is not null && request.Profile.Identity == IdentityRule.FrontProxy;
+        var asFrontProxy = IsSentAsFrontProxy(request);
         Rewriting? rewriting = null;
         var isTranslated = ids?.IsNeeded(request.Profile, request.Service) == true;
         var dryRunOption = DryRunDeletes.IgnoredOptionOf(request);
