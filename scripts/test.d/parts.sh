@@ -41,6 +41,7 @@ worlds worlds-merging 1000 "of &~" --merges 1
 worlds worlds-mixed 500 "with all operators at once, mode, only and deep" --mixed 1
 worlds worlds-recovery 700 "in which a site loses data, is removed, or drifts, and recovers" --recovery 1
 worlds worlds-fleets 1000 "of a fleet" --fleets 1
+worlds worlds-sick 500 "in which a disk or a service is sick" --sick 1
 part fuzzing long "each fuzzing target, from a fresh seed"
 
 # A part builds once, and a planted fault then takes 10 s or so. More faults make more parts.

@@ -30,7 +30,7 @@ internal sealed record SickHistory(IReadOnlyList<Spell> Spells, IReadOnlyList<Ac
 }
 
 /// <summary>Holds that a sick site harms no other, is named, and returns by itself. No person has acted during the history.</summary>
-internal sealed class SickJudge(SickHistory history)
+internal sealed class SickJudge(SickHistory history, Allowances allowances)
 {
     public const string GoesOn = "a healthy site's request ends well within 10 s", Spreads = "a change reaches the healthy sites";
     public const string Named = "the sick site is named", OnlySick = "only a sick site is called sick";
@@ -42,7 +42,10 @@ internal sealed class SickJudge(SickHistory history)
     /// <summary>How long a change may take to the other healthy sites, and a status to name the site that has not executed it.</summary>
     public const int SpreadMs = 20_000;
 
-    private const int ResponseMs = 10_000;
+    /// <summary>How long after the healing an alert may stay. That of failed writes ends with the first change after the return.</summary>
+    public const int AlertMs = ReturnMs + 5_000;
+
+    private const int ResponseMs = 10_000, SlowResponseMs = 30_000;
 
     /// <summary>Whether it can leave an accepted change in doubt or failed, which holds up that replica until a person comes.</summary>
     public static bool MayNeedPerson(bool isDisk, Ailment ailment) => isDisk ? ailment == Ailment.Failing : ailment != Ailment.Slow;
@@ -79,11 +82,15 @@ internal sealed class SickJudge(SickHistory history)
         var isWell = posting.Status is >= 200 and < 300
             || (posting.Status is 404 or 409 && MayBeClosed(posting, posting.AnsweredAtMs))
             || (posting is { Booking: Booking.ReadFirst, IsAgentsError: false } && SpellsDuring(posting).Any(IsFailingService));
-        if (isWell && tookMs <= ResponseMs) yield break;
+        if (isWell && (tookMs <= ResponseMs || IsBehindSlowDisk(posting, tookMs))) yield break;
         yield return new(PromiseOf(posting.Site, posting, GoesOn), $"{Describe(posting)} has got {posting.Status} after {tookMs} ms");
 
         static bool IsFailingService(Spell spell) => spell is { IsDisk: false, Ailment: Ailment.Failing };
     }
+
+    private bool IsBehindSlowDisk(Posting posting, long tookMs) => allowances.Excuse(
+        Allowance.BehindSlowDisk, $"{posting.Number}",
+        tookMs <= SlowResponseMs && SpellsDuring(posting).Any(spell => spell is { IsDisk: true, Ailment: Ailment.Slow }));
 
     // A read with ';' has other sites, so the sick site serves it too. One of && needs the group, and a restart ends any request.
     private bool NeedsNothingSick(Posting posting) => posting.Booking == Booking.ReadFirst && AccountOf(posting).Operator != "&&"
@@ -118,7 +125,7 @@ internal sealed class SickJudge(SickHistory history)
         where alert.Topic is "disk" or "services"
         let spells = history.Spells.Where(spell => spell.Site == alert.Named && spell.IsDisk == (alert.Topic == "disk")
             && spell.Ailment != Ailment.Slow && spell.FromMs <= alert.AtMs)
-        where !spells.Any(spell => alert.AtMs < spell.UntilMs + ReturnMs)
+        where !spells.Any(spell => alert.AtMs < spell.UntilMs + AlertMs)
         group alert by (alert.Site, alert.Named, alert.Topic, Promise: spells.Any() ? Returns : OnlySick) into same
         select new Violation(
             same.Key.Promise, $"at {same.First().AtMs} ms, {same.Key.Site} has an alert about the {same.Key.Topic} of {same.Key.Named}");

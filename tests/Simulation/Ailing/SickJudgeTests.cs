@@ -12,6 +12,7 @@ public sealed class SickJudgeTests
     private readonly List<Spell> _spells = [];
     private readonly List<Posting> _postings = [];
     private readonly Dictionary<(string, int), long> _added = [];
+    private readonly Allowances _allowances = new();
     private readonly SickHistory _history;
 
     public SickJudgeTests()
@@ -22,7 +23,7 @@ public sealed class SickJudgeTests
         Post("B", Booking.Open, 0, account: "strong");
     }
 
-    private string Broken => string.Join(", ", new SickJudge(_history).Judge().Select(one => one.Promise).Distinct());
+    private string Broken => string.Join(", ", new SickJudge(_history, _allowances).Judge().Select(one => one.Promise).Distinct());
 
     [Theory]
     [InlineData("B", 200, 10_000, "")]
@@ -37,6 +38,18 @@ public sealed class SickJudgeTests
         Sicken(isDisk: true, Ailment.Hanging);
         Post(site, Booking.Set, 35_000, status, tookMs);
         Assert.Equal(broken, Broken);
+    }
+
+    [Theory]
+    [InlineData(true, 200, 30_000, "")]
+    [InlineData(true, 200, 30_001, SickJudge.GoesOn)]
+    [InlineData(true, 504, 11_000, SickJudge.GoesOn)]
+    [InlineData(false, 200, 11_000, SickJudge.GoesOn)]
+    public void Only_a_slow_disk_excuses_a_late_success(bool isDisk, int status, int tookMs, string broken)
+    {
+        Sicken(isDisk, Ailment.Slow);
+        Post("B", Booking.Set, 35_000, status, tookMs);
+        Assert.Equal((broken, broken.Length == 0), (Broken, _allowances.Counts.ContainsKey(Allowance.BehindSlowDisk)));
     }
 
     [Theory]
@@ -96,8 +109,8 @@ public sealed class SickJudgeTests
     }
 
     [Theory]
-    [InlineData(Ailment.Hanging, "A", "disk", 69_999, "")]
-    [InlineData(Ailment.Hanging, "A", "disk", 70_000, SickJudge.Returns)]
+    [InlineData(Ailment.Hanging, "A", "disk", 74_999, "")]
+    [InlineData(Ailment.Hanging, "A", "disk", 75_000, SickJudge.Returns)]
     [InlineData(Ailment.Hanging, "A", "disk", 9_000, SickJudge.OnlySick)]
     [InlineData(Ailment.Hanging, "A", "services", 20_000, SickJudge.OnlySick)]
     [InlineData(Ailment.Hanging, "C", "disk", 20_000, SickJudge.OnlySick)]

@@ -24,7 +24,9 @@ internal sealed class SickRun(World world, Ledgers ledgers, LedgerClients client
     {
         Pass(SickJudge.ReturnMs + LookMs);
         var number = FirstNumber;
-        foreach (var booking in (Booking[])[Booking.Open, Booking.Add])
+
+        // The alert of a service's errors counts only clients' own requests, so it takes the read to end it.
+        foreach (var booking in (Booking[])[Booking.Open, Booking.Add, Booking.ReadFirst])
         {
             foreach (var account in ledgers.Plan.Accounts.Where(one => one.Name.StartsWith(Fresh, StringComparison.Ordinal)))
             {
@@ -35,9 +37,10 @@ internal sealed class SickRun(World world, Ledgers ledgers, LedgerClients client
             world.RunUntil(world.NowMs + World.RestMaxMs, () => clients.AreQuiet);
         }
 
-        world.RunUntil(world.NowMs + SickJudge.SpreadMs, () => !new SickJudge(_history).Judge().Any());
+        Pass(SickJudge.AlertMs - SickJudge.ReturnMs);
+        world.RunUntil(world.NowMs + SickJudge.SpreadMs, () => !new SickJudge(_history, new()).Judge().Any());
         _timer!.Dispose();
-        foreach (var broken in new SickJudge(_history).Judge()) world.Violate(broken.Promise, broken.Detail);
+        foreach (var broken in new SickJudge(_history, world.Allowances).Judge()) world.Violate(broken.Promise, broken.Detail);
     }
 
     private void Pass(int ms) => world.RunUntil(world.NowMs + ms, static () => false);

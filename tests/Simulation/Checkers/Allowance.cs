@@ -155,6 +155,10 @@ public enum Allowance
     /// <summary>A joined list lacks a resource, or has it once for each site, while that comes to a site or leaves one.</summary>
     /// <remarks>Nobody is told. A limit.</remarks>
     ListedWhileMoving,
+
+    /// <summary>A healthy site's request succeeds only after 10 to 30 s, since it waits for a site whose syncs take seconds.</summary>
+    /// <remarks>Nobody is told. A limit: a slow disk keeps its lead, and decides its own clients' changes.</remarks>
+    BehindSlowDisk,
 }
 
 /// <summary>The allowances that the judges of one world have made. Each counts once for each request that it excuses.</summary>

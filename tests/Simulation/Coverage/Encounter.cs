@@ -32,7 +32,13 @@ internal enum Fault
     /// <summary>Its service misbehaves at a request.</summary>
     FailingService,
 
+    HangingService,
+    SlowService,
+    FullService,
     FullDisk,
+    HangingDisk,
+    SlowDisk,
+    FailingDisk,
 
     /// <summary>Its agent's data are lost, wholly or in part.</summary>
     LostDisk,

@@ -50,6 +50,11 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
 
     public static FixedWorlds Fleets { get; } = new("--fleets 1", seed => Scenario.Of(seed, new() { Fleets = true }), 1, 10, 80);
 
+    public static FixedWorlds Sick { get; } = new("--sick 1", seed => Scenario.Of(seed, new() { Sick = true }), 0, 8, 32);
+
+    public static FixedWorlds SickFleets { get; } =
+        new("--fleets 1 --sick 1", seed => Scenario.Of(seed, new() { Fleets = true, Sick = true }), 11, 0, 10);
+
     /// <summary>The seeds of the first tier.</summary>
     public TheoryData<int> FirstTier => Between(0, inFirstTier);
 
@@ -57,11 +62,11 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
     public TheoryData<int> FullTier => FullTierFrom(inFirstTier);
 
     // The other kinds meet a pair only by chance, so the table must be whole without them.
-    private static FixedWorlds[] Covering => [Recovery, Restores, Rights, Fleets];
+    private static FixedWorlds[] Covering => [Recovery, Restores, Rights, Fleets, Sick, SickFleets];
 
     private IEnumerable<int> Seeds => Enumerable.Range(firstSeed, inFullTier);
 
-    /// <summary>What the full tier's worlds of recovery, restores, rights and fleets meet, and the reports of those that fail.</summary>
+    /// <summary>What the full tier's <see cref="Covering"/> worlds meet, and the reports of those that fail.</summary>
     public static (CoverageTable Table, List<string> Failures) Cover()
     {
         var (table, failures) = (new CoverageTable(), new ConcurrentQueue<string>());

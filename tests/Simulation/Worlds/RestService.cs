@@ -194,6 +194,8 @@ internal sealed class RestService(World world, string site, int number)
     {
         var isWrite = asked.First.Split(' ')[0] is not ("GET" or "HEAD");
         if (isWrite) world.Tell(site, asked.Field("X-Thing"), $"its sick service takes {asked.First}");
+        if (isWrite || (Condition.Ailment != Ailment.Full && !IsProbe(asked)))
+            world.OnFault(Sicknesses.FaultOf(isDisk: false, Condition.Ailment!.Value), site);
         return await Condition.RespondAsync(isWrite, () => Execute(asked)) is { } response
             ? Encoded(IsProbe(asked) ? (response.Status, "") : response)
             : null;

@@ -1,3 +1,5 @@
+using Cheops.Tests.Simulation.Coverage;
+
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>A sickness as it has happened.</summary>
@@ -14,6 +16,14 @@ internal sealed class Sicknesses(World world)
     /// <summary>The sicknesses that have begun. One is left out if that part is sick already.</summary>
     public List<Spell> Spells { get; } = [];
 
+    public static Fault FaultOf(bool isDisk, Ailment ailment) => ailment switch
+    {
+        Ailment.Hanging => isDisk ? Fault.HangingDisk : Fault.HangingService,
+        Ailment.Slow => isDisk ? Fault.SlowDisk : Fault.SlowService,
+        Ailment.Full => isDisk ? Fault.FullDisk : Fault.FullService,
+        _ => isDisk ? Fault.FailingDisk : Fault.FailingService,
+    };
+
     public void Begin(Sickness step)
     {
         var leaders = world.Groups.Rosters.Select(roster => world.Groups.LeaderOf(roster.Founding.Id)).OfType<string>();
@@ -22,8 +32,16 @@ internal sealed class Sicknesses(World world)
         if ((spell.IsDisk ? site.Disk.Condition.Ailment : site.Service.Condition.Ailment) is not null) return;
         world.Tell(site.Name, null, $"{spell}{(leaders.Contains(site.Name) ? ", and the site leads" : "")}");
         Spells.Add(spell);
-        if (spell.IsDisk) site.Disk.Sicken(step.Ailment);
-        else site.Service.Condition.Begin(step.Ailment);
+        if (spell.IsDisk)
+        {
+            world.OnFault(FaultOf(isDisk: true, step.Ailment), site.Name);
+            site.Disk.Sicken(step.Ailment);
+        }
+        else
+        {
+            site.Service.Condition.Begin(step.Ailment);
+        }
+
         world.Later(step.ForMs, () => End(spell, site));
     }
 
