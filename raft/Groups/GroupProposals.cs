@@ -221,7 +221,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         var isCommitted = true;
         try
         {
-            await _log.WaitCommittedAsync(index).OrCancelled(_members.ProposeTime, _site.Time, leadership.Ended);
+            await leadership.WaitCommittedAsync(index).OrCancelled(_members.ProposeTime, _site.Time, leadership.Ended);
         }
         catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {

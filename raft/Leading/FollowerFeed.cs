@@ -93,7 +93,7 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
             {
                 (_peer, _isMakingAppend) = (peer, false);
                 if (!leader.IsCurrent) return;
-                var (last, known) = (_log.LastIndex, Math.Min(_log.CommitIndex, IsFar ? _progress.Next - 1 : _progress.Match));
+                var (last, known) = (_log.LastIndex, Math.Min(leader.CommitIndex, IsFar ? _progress.Next - 1 : _progress.Match));
                 var needsSnapshot = _progress.Next < _log.FirstIndex;
                 if (_progress.Next <= last && MaySend(needsSnapshot))
                 {
@@ -138,7 +138,7 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
     private async Task BeatAsync(long match)
     {
         var (index, term) = _log.TermOf(match) is { } known ? (match, known) : (0, 0);
-        var response = await AskAsync(index, term, Math.Min(index, _log.CommitIndex), default);
+        var response = await AskAsync(index, term, Math.Min(index, leader.CommitIndex), default);
         lock (leader.Gate)
         {
             _beatsInFlight--;
@@ -157,7 +157,7 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
             var commitsOnArrival = MayCommitOnArrival(last);
             var syncing = _log.WaitEntryDurableAsync(last).AsTask();
             if (commitsOnArrival) await syncing;
-            var committed = commitsOnArrival ? last : Math.Min(last, _log.CommitIndex);
+            var committed = commitsOnArrival ? last : Math.Min(last, leader.CommitIndex);
             lock (leader.Gate)
             {
                 _progress.Sent(last, batch.Length);
@@ -175,7 +175,7 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
     // An entry of this term that is durable here is committed at the moment when one follower has it too, so that follower need not
     // wait a round trip to hear so. The price is that the two syncs come one after the other.
     private bool MayCommitOnArrival(long last) =>
-        IsFar && _log.TermOf(last) == leader.Term && leader.NeedsOneFollower && !leader.Members.HasStrangers();
+        IsFar && _log.TermOf(last) == leader.Term && leader.NeedsOneFollower && !leader.Members.HasStrangers() && !leader.IsSlow;
 
     private async Task SettleAsync(long first, long last, long committed, byte[] batch)
     {

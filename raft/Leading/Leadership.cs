@@ -20,6 +20,9 @@ internal sealed class Leadership
     /// <summary>How long an entry waits for those of other sites.</summary>
     private const int GatherMaxMs = 10;
 
+    /// <summary>A wait for this site's sync from which on its disk counts as slow, and for how long it then does.</summary>
+    private const int SlowSyncMs = 250, SlowKeptMs = 10_000;
+
     private readonly FollowerFeed[] _feeds;
     private readonly Queue<Confirmation> _confirmations = new();
     private readonly long _firstIndex;
@@ -27,6 +30,9 @@ internal sealed class Leadership
     private readonly CancellationTokenRegistration _closing;
     private int _hasEnded;
     private long _agreed;
+    private long _heldByFollowers;
+    private long? _slowAt;
+    private TaskCompletionSource? _nextCommit;
     private int _gathered;
     private bool _isGathering;
 
@@ -71,6 +77,18 @@ internal sealed class Leadership
 
     /// <summary>The last index of whose commit the followers are told at once.</summary>
     public long AwaitedIndex { get; private set; }
+
+    /// <summary>The last index that others may hear of as committed. With a slow disk it is ahead of this site's own.</summary>
+    public long CommitIndex => Math.Max(Log.CommitIndex, Volatile.Read(ref _heldByFollowers));
+
+    /// <summary>Whether this site's syncs are slow, so that followers who are a majority by themselves do not wait for them.</summary>
+    public bool IsSlow
+    {
+        get
+        {
+            lock (Gate) return _slowAt is { } at && Site.Time.GetElapsedTime(at).TotalMilliseconds < SlowKeptMs;
+        }
+    }
 
     /// <summary>Whether the log is still this term's. The term changes before another leader replaces any entry.</summary>
     public bool IsCurrent => !Ended.IsCancellationRequested && Log.Term == Term;
@@ -163,7 +181,7 @@ internal sealed class Leadership
         try
         {
             await confirmation.Task.OrCancelled(timeout, Site.Time, ending.Token);
-            await Log.WaitCommittedAsync(index).OrCancelled(timeout, Site.Time, ending.Token);
+            await WaitCommittedAsync(index).OrCancelled(timeout, Site.Time, ending.Token);
             return IsCurrent ? index : -1;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
@@ -172,9 +190,28 @@ internal sealed class Leadership
         }
     }
 
+    /// <summary>Completes when <see cref="CommitIndex"/> has reached an index.</summary>
+    public Task WaitCommittedAsync(long index) => IsSlow ? WaitForFollowersAsync(index) : Log.WaitCommittedAsync(index);
+
+    private async Task WaitForFollowersAsync(long index)
+    {
+        while (true)
+        {
+            Task next;
+            lock (Gate)
+            {
+                if (CommitIndex >= index) return;
+                next = (_nextCommit ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            }
+
+            await next.OrCancelled(Ended);
+        }
+    }
+
     /// <summary>Counts the followers' responses.</summary>
     public void Count()
     {
+        if (IsSlow) CountFollowersAlone();
         long index;
         lock (Gate)
         {
@@ -190,6 +227,31 @@ internal sealed class Leadership
         _ = CommitAsync(index);
     }
 
+    // A change of the roster is committed with this site's copy, as is everything beside it.
+    private void CountFollowersAlone()
+    {
+        if (!IsCurrent || Log.RosterAfter(Applier.Index) is not null || Members.HasStrangers()) return;
+        lock (Gate)
+        {
+            var index = Math.Min(ReachedByMajority(static feed => feed.MatchIndex, own: 0), Log.LastIndex);
+            if (index <= _heldByFollowers || index < _firstIndex) return;
+            _heldByFollowers = index;
+        }
+
+        TellCommitted();
+    }
+
+    private void TellCommitted()
+    {
+        lock (Gate)
+        {
+            _nextCommit?.SetResult();
+            _nextCommit = null;
+        }
+
+        PumpAll();
+    }
+
     private async Task EndGatheringAsync()
     {
         await Task.Delay(TimeSpan.FromMilliseconds(GatherMaxMs), Site.Time);
@@ -198,12 +260,12 @@ internal sealed class Leadership
         if (hasLeftAny) Replicate(0);
     }
 
-    // This site is one of the majority.
-    private long ReachedByMajority(Func<FollowerFeed, long> progress)
+    // This site is one of the majority, unless its own progress is given.
+    private long ReachedByMajority(Func<FollowerFeed, long> progress, long own = long.MaxValue)
     {
         Span<long> reached = stackalloc long[_feeds.Length + 1];
         for (var i = 0; i < _feeds.Length; i++) reached[i] = progress(_feeds[i]);
-        reached[^1] = long.MaxValue;
+        reached[^1] = own;
         reached.Sort();
         return reached[_feeds.Length / 2];
     }
@@ -213,8 +275,14 @@ internal sealed class Leadership
         try
         {
             if (!IsCurrent) return;
+            var begun = Site.Time.GetTimestamp();
             await Log.CommitAsync(index);
-            PumpAll();
+            if (Site.Time.GetElapsedTime(begun).TotalMilliseconds >= SlowSyncMs)
+            {
+                lock (Gate) _slowAt = Site.Time.GetTimestamp();
+            }
+
+            TellCommitted();
         }
         catch (OperationLogException e)
         {

@@ -67,13 +67,13 @@ internal sealed class ReplicaMender(
     public async Task<MendResult> MendAsync(ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
     {
         var result = await MendByVerdictAsync(key, site, mode, cancellation);
-        return mode != MendMode.Automatic && result.State is MendState.Right or MendState.Mended
+        return mode != MendMode.Automatic && result.State is MendState.Right or MendState.Mended or MendState.Unmended
             && index.Find(key) is { } record && groups.Find(record.Group) is { } group && group.BacklogOf(key).IsUnverifiedAt(site)
             ? await UndoGivenUpAsync(group, record, site, mode, cancellation) ?? result
             : result;
     }
 
-    // A verdict covers only the fields that accepted changes have written. Null when the replica turns out to be equal.
+    // A verdict covers only fields that accepted changes have written, and no parts. Null when the replica turns out to be equal.
     private async Task<MendResult?> UndoGivenUpAsync(
         ISiteGroup group, ReplicantRecord record, string site, MendMode mode, CancellationToken cancellation)
     {
@@ -82,8 +82,9 @@ internal sealed class ReplicaMender(
         if (group.BacklogOf(record.Key) is var backlog && !backlog.IsUnverifiedAt(site)) return null;
         if (mode == MendMode.Look) return new(MendState.Wrong, Suspected);
 
-        // With a finding on another site, this site's replica is no sure measure.
-        var isRight = !backlog.HasFailedAt(context.Site) && index.Notes.FindingOn(record) is null;
+        // With a finding that may be about it, this site's replica is no sure measure.
+        var isRight = !backlog.HasFailedAt(context.Site)
+            && (index.Notes.FindingOn(record) is not { } finding || (finding.HasCulprit && !finding.IsWrong(context.Site)));
         var request = new RepairRequest(RepairTrigger.SiteCommand, group, record) { Target = site };
         if (isRight && await RepairAsync(request, finding: null, cancellation) is { } unmended) return unmended;
         return !group.BacklogOf(record.Key).IsUnverifiedAt(site)
