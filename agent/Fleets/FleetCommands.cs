@@ -163,7 +163,7 @@ internal sealed class FleetCommands(FleetSite site)
     public async Task<(int Count, string? Finding)> CheckHereAsync(string service)
     {
         var (count, finding) = (0, (string?)null);
-        foreach (var fleet in FleetsAt(Parts.Site, service))
+        foreach (var fleet in FleetsAt(Parts.Site, service).Where(fleet => !Parts.Links.Lacks(Parts.Site, fleet.Head.Service)))
         {
             fleet.Follower.Drift.SuspectAll();
             await fleet.Follower.Chore.RunNowAsync();

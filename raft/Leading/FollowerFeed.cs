@@ -156,7 +156,9 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
             var (batch, last) = await ReadBatchAsync(first);
             var commitsOnArrival = MayCommitOnArrival(last);
             var syncing = _log.WaitEntryDurableAsync(last).AsTask();
+            var begun = leader.Site.Time.GetTimestamp();
             if (commitsOnArrival) await syncing;
+            leader.NoteSyncedSince(begun);
             var committed = commitsOnArrival ? last : Math.Min(last, leader.CommitIndex);
             lock (leader.Gate)
             {

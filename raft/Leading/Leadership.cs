@@ -190,6 +190,13 @@ internal sealed class Leadership
         }
     }
 
+    /// <summary>Notes that an entry has waited for this site's sync since a timestamp.</summary>
+    public void NoteSyncedSince(long begun)
+    {
+        if (Site.Time.GetElapsedTime(begun).TotalMilliseconds < SlowSyncMs) return;
+        lock (Gate) _slowAt = Site.Time.GetTimestamp();
+    }
+
     /// <summary>Completes when <see cref="CommitIndex"/> has reached an index.</summary>
     public Task WaitCommittedAsync(long index) => IsSlow ? WaitForFollowersAsync(index) : Log.WaitCommittedAsync(index);
 
@@ -277,11 +284,7 @@ internal sealed class Leadership
             if (!IsCurrent) return;
             var begun = Site.Time.GetTimestamp();
             await Log.CommitAsync(index);
-            if (Site.Time.GetElapsedTime(begun).TotalMilliseconds >= SlowSyncMs)
-            {
-                lock (Gate) _slowAt = Site.Time.GetTimestamp();
-            }
-
+            NoteSyncedSince(begun);
             TellCommitted();
         }
         catch (OperationLogException e)

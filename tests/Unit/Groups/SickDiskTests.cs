@@ -218,6 +218,27 @@ public sealed class SickDiskTests : IAsyncLifetime
         Assert.DoesNotContain(_sent, one => one.Kind is GroupFrameKind.PreVote or GroupFrameKind.Vote);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Followers_that_are_a_majority_do_not_wait_for_a_slow_leader_and_one_alone_does(bool isFar)
+    {
+        if (isFar) _cluster.Network.RoundTrip = TimeSpan.FromMilliseconds(Bounds.FarRoundTripMs);
+        await LedByAAsync("A", "B", "C");
+        _cluster.SyncTimes["A"] = TimeSpan.FromSeconds(3);
+        await WithinAsync(Bound, Request("B", "first"));
+        await WithinAsync(Bound, Request("B", "second"));
+        await _cluster.PassAsync(TimeSpan.FromSeconds(3));
+
+        for (var i = 0; i < 3; i++) await WithinAsync(TimeSpan.FromMilliseconds(500), Request("B", $"e{i}"));
+
+        _cluster.Unsynced = "C";
+        var alone = Request("B", "alone");
+        await _cluster.PassAsync(TimeSpan.FromSeconds(2));
+        Assert.DoesNotContain("alone", Entries("B"));
+        await WithinAsync(Bound, alone);
+    }
+
     [Fact]
     public async Task A_slow_follower_hears_the_heartbeats_while_it_syncs_what_the_others_have_committed()
     {
