@@ -125,8 +125,8 @@ internal static class AlertKinds
             "Read the service's own log."),
         new(
             "CheopsWritesFailing", Warning, TimeSpan.FromMinutes(1),
-            "Three replicated changes have failed with server errors at a site's service, or have hung there for 5 s. The site hands "
-            + "its clients' changes to other sites meanwhile. An executed change ends the alert, and so do 30 s without a failure.",
+            "Three replicated changes have failed with server errors at a site's service. Each 5 s that one hangs count too. The site "
+            + "hands its clients' changes to other sites meanwhile. An executed change ends the alert, and so do 30 s without a failure.",
             "Read the service's own log, and check its disk."),
         new(
             "CheopsReplicaUnverified", Warning, AtOnce,

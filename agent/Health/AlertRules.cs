@@ -180,7 +180,7 @@ internal static class AlertRules
         {
             ForMinutes = 1,
             Describe = static one => new(
-                $"the service {one[Gauges.Service]} at {one.Site} keeps failing changes, so other sites execute them first",
+                $"the service {one[Gauges.Service]} at {one.Site} fails changes or hangs on them, so other sites execute them first",
                 "Read the service's own log, and check its disk. The alert ends with the next change that the service executes.",
                 "cheops operations"),
         },

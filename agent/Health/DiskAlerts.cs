@@ -6,15 +6,15 @@ internal static class DiskAlerts
     public static AlertText Describe(Reading disk) => disk[Gauges.State] switch
     {
         "full" => new(
-            $"the disk of {disk.Site} is full, so that site takes part in no change",
+            $"the disk of {disk.Site} is full, so the other sites go on without it",
             $"Free some space in CHEOPS_DATA at {disk.Site}. The site then catches up by itself.",
             "cheops sites"),
         "stalled" => new(
-            $"the disk of {disk.Site} is stalled, so that site takes part in no change",
+            $"the disk of {disk.Site} is stalled, so the other sites go on without it",
             $"Check the disk and the kernel's log at {disk.Site}. The site catches up by itself once a write completes.",
             "cheops sites"),
         _ => new(
-            $"the disk of {disk.Site} has failed, so that site takes part in no change",
+            $"the disk of {disk.Site} has failed, so the other sites go on without it",
             $"Check the disk and the kernel's log at {disk.Site}. Then restart its agent, or replace the disk and run 'cheops restore'.",
             "cheops sites"),
     };

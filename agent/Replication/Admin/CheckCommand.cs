@@ -94,11 +94,16 @@ internal sealed class CheckCommand(
             && context.ResourceOf(record) is not { Copy.Refused.Length: > 0 };
         if (!cancellation.IsCancellationRequested && (finding is not null || !isEqual))
             finding = (await checking.Judge.JudgeAsync(record.Key)).Finding;
-        return new(record, [.. sites.Select(check => ReplicaCheck.ByVerdict(check.Site, check, finding, context.Site)!)])
+        return new(record, [.. sites.Select(check => Qualified(record, ReplicaCheck.ByVerdict(check.Site, check, finding, context.Site)!))])
         {
             Finding = finding,
         };
     }
+
+    private ReplicaCheck Qualified(ReplicantRecord record, ReplicaCheck check) =>
+        check.State == ReplicaState.Same && checking.GivenUp.WhyUnverifiable(record, check.Site) is { } reason
+            ? check with { State = ReplicaState.Unknown, Detail = reason }
+            : check;
 
     private CheckedReplicantInfo InfoOf(Result result) => new()
     {

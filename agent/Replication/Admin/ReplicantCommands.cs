@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -67,9 +68,12 @@ internal sealed class ReplicantCommands(
         var lacking = await outcomes.FinishAsync(command, first, deadline.Token);
         string[] sites = [.. lacking.Select(site => site.Site)];
         checks.Forget(key, but: sites);
+        await checking.GivenUp.VerifyAsync(Find(name, request), deadline.Token).IgnoringErrors();
         var left = await checking.SettleAsync(record);
         if (lacking.Count == 0)
         {
+            checking.GivenUp.RequireVerifiable(record);
+
             // The checks watch some values that a comparison takes for a site's own.
             if (left is not null)
                 throw new CommandException(

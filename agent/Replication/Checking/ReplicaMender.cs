@@ -87,6 +87,8 @@ internal sealed class ReplicaMender(
             && (index.Notes.FindingOn(record) is not { } finding || (finding.HasCulprit && !finding.IsWrong(context.Site)));
         var request = new RepairRequest(RepairTrigger.SiteCommand, group, record) { Target = site };
         if (isRight && await RepairAsync(request, finding: null, cancellation) is { } unmended) return unmended;
+        await givenUp.VerifyAsync(index.Find(record.Key) ?? record, cancellation);
+        if (givenUp.WhyUnverifiable(record, site) is { } hidden) return new(MendState.Unmended, hidden);
         return !group.BacklogOf(record.Key).IsUnverifiedAt(site)
             ? new(MendState.Mended, "had a change that was given up")
             : new(MendState.Unmended, $"{site} {Suspected}. Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");

@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -8,8 +9,8 @@ namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>Verifies the replicas that may have a change that was given up, by a comparison with one that cannot.</summary>
 /// <remarks>
-/// Each site compares its own in the background. A read need not show what a request below the item has done, so such a change waits for
-/// a person's check.
+/// Each site compares its own in the background. A read need not show what an action has done, so that waits for a person's check. No
+/// comparison reads a path below the item that the profile does not describe, so only a person's skip ends such a change.
 /// </remarks>
 internal sealed class GivenUpChanges
 {
@@ -39,7 +40,32 @@ internal sealed class GivenUpChanges
 
     /// <summary>Verifies all unverified replicas of a replicant that are equal to a sound one, for a person's check.</summary>
     public Task VerifyAsync(ReplicantRecord record, CancellationToken cancellation) =>
-        VerifyAsync(record, static operation => operation.IsGivenUp, cancellation);
+        VerifyAsync(record, operation => operation.IsGivenUp && IsComparable(operation), cancellation);
+
+    /// <summary>What a person must do about a site's replica that no comparison can verify; null for nothing.</summary>
+    public string? WhyUnverifiable(ReplicantRecord record, string site) =>
+        _groups.Find(record.Group)?.BacklogOf(record.Key).Failed.FirstOrDefault(one => one.IsUnverifiedAt(site) && !IsComparable(one))
+            is { } hidden
+            ? $"no comparison shows what operation {hidden.Id} may have done at {site}. Undo it at that site's service, then run "
+                + $"'cheops operations skip {hidden.Id} --site {site}'"
+            : null;
+
+    /// <summary>Ends a command that would report all replicas as equal.</summary>
+    /// <exception cref="CommandException">One cannot be verified.</exception>
+    public void RequireVerifiable(ReplicantRecord record)
+    {
+        if (record.LocalIds.Keys.Select(site => WhyUnverifiable(record, site)).OfType<string>().FirstOrDefault() is { } reason)
+            throw new CommandException(409, $"the compared fields of {record.Key} are the same at all sites, but {reason}");
+    }
+
+    private bool IsComparable(OperationView operation)
+    {
+        if (operation.IsOfItem) return true;
+        var match = _context.ProfileOf(operation.Key).Paths.Match(Encoding.UTF8.GetBytes(operation.Target.Split('?')[0]));
+        var action = Encoding.UTF8.GetString(match.Action).TrimEnd('/');
+        return match.Resource is { } kind
+            && (action.Length == 0 || kind.Actions.ContainsKey(action) || kind.Operations.Any(one => one.Action == action));
+    }
 
     private bool IsVerifiedByItself(OperationView operation) => operation.IsUnverifiedAt(_context.Site) && operation.IsOfItem;
 

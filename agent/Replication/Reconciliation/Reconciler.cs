@@ -110,7 +110,9 @@ internal sealed class Reconciler
         if (known.IsUnconfirmedAt(_site)) return new(null, ReplicationProblems.NotAdopted(Containers.Describe(known.Key, _site)));
 
         // A replica that is behind would take the others back with it.
-        if (group.BacklogOf(known.Key).HasLapsedAt(_site) || _index.Unverified.Find(known.Key) is { HasLapsed: true })
+        var backlog = group.BacklogOf(known.Key);
+        var lacksLater = backlog.IsUnverifiedAt(_site) && backlog.Failed.Any(one => !one.IsGivenUp && one.StepAt(_site) == SiteStep.Failed);
+        if (lacksLater || backlog.HasLapsedAt(_site) || _index.Unverified.Find(known.Key) is { HasLapsed: true })
         {
             return new(null, ReplicationProblems.NotAdopted(
                 $"the replica of {known.Key} at {_site} is behind. Run the command at another site. "
@@ -159,14 +161,9 @@ internal sealed class Reconciler
             await SupersededFailures.SkipAsync(group, [repair], group.Sites, cancellation);
         }
 
+        // A repair of some fields need not undo a change that was given up. Only a comparison afterwards can tell.
+        failed = failed.RemoveAll(static one => one.IsGivenUp);
         await SupersededFailures.SkipAsync(group, failed, [.. current.Where(plan.UpToDate.Contains)], cancellation);
-
-        // A person has said that this site's replica is right, with whatever was given up, and all others have it now.
-        if (facts.Request.Trigger == RepairTrigger.RepairCommand && group.RemainingSites.All(current.Union(plan.CopyTo).Contains))
-        {
-            await SupersededFailures.SkipAsync(group, failed.RemoveAll(static one => !one.IsGivenUp), [_site], cancellation);
-        }
-
         return result;
     }
 }

@@ -85,8 +85,8 @@ internal sealed class VitalsReader(
         _examples = examples;
         if (wanted.Count == 0 || context.Time.GetElapsedTime(_scannedAt).TotalMilliseconds < _scanKeptMs) return;
 
-        // A scan writes first, and the status must not wait for that.
-        if (context.Disk.State == DiskState.Stalled) return;
+        // A scan writes first, and the status must neither wait for that nor fail with it.
+        if (context.Disk.State is DiskState.Stalled or DiskState.Failed) return;
         var count = 0;
         index.Visit(record =>
         {

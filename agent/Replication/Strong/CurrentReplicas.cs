@@ -66,7 +66,7 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
     public List<string> Others(ReplicantKey key, ImmutableArray<string> sites)
     {
         var (group, others) = (protocol.Find(GroupId.Of(sites.AsSpan())), new List<string>());
-        foreach (var site in context.Mesh.Sites.NearestFirst().OrderBy(static site => !site.IsUpAndWritable))
+        foreach (var site in context.Mesh.Sites.NearestFirst().OrderBy(site => !site.IsHealthyFor(key.Service)))
         {
             if (site is { IsSelf: false, State: SiteState.Up } && sites.Contains(site.Name) && group?.WhyUnfit(key, site.Name) is null)
                 others.Add(site.Name);

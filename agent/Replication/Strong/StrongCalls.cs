@@ -131,11 +131,18 @@ internal sealed class StrongCalls(
         }
 
         var plan = new AllPlan(ReplicationOperator.Strong, ImmutableArray.CreateRange(sites, Plan (site) => new SitePlan(site, false)));
-        foreach (var site in replicas.Others(key, sites))
+        var others = replicas.Others(key, sites);
+        foreach (var site in others)
         {
-            using var relayed = new OwnedCall(await siteClient.TryAsync(request with { Chosen = plan, ForJoining = false }, site));
+            // A read leaves a site whose service turns out to hang.
+            var later = others.SkipWhile(other => other != site).Skip(1).Select(static Plan (other) => new SitePlan(other, false));
+            var impatience = request.Replicate ? request.Impatience : new(context.Mesh, request.Service, later) { IsRead = true };
+            var sent = request with { Chosen = plan, ForJoining = false, Impatience = impatience };
+            using var relayed = new OwnedCall(await siteClient.TryAsync(sent, site));
             var canRepeat = request.Question is not null || exchange.Request.Framing == BodyFraming.None;
-            var isReached = relayed.Call is { Outcome.Kind: not AttemptKind.NotReached } or { HasAnswer: true, Answer.Status: < 500 };
+            var isLeft = !request.Replicate && !relayed.Call.HasAnswer && impatience!.WhyPassedOver(site) is not null;
+            var isReached = !isLeft
+                && relayed.Call is { Outcome.Kind: not AttemptKind.NotReached } or { HasAnswer: true, Answer.Status: < 500 };
             if (isReached || !canRepeat) return relayed.Take();
         }
 

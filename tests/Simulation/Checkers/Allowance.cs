@@ -157,7 +157,7 @@ public enum Allowance
     ListedWhileMoving,
 
     /// <summary>A healthy site's request succeeds only after 10 to 30 s, since it waits for a site whose syncs take seconds.</summary>
-    /// <remarks>Nobody is told. A limit: a slow disk keeps its lead, and decides its own clients' changes.</remarks>
+    /// <remarks>Nobody is told. A limit: a site with a slow disk decides its own clients' changes, and later ones wait.</remarks>
     BehindSlowDisk,
 }
 

@@ -38,7 +38,7 @@ public sealed class AlertRuleTests
         ["CheopsDiskFull"] = (Well with { Disk = new("/data", 3 << 20, 1L << 30) }, "the disk of the data directory has 3 MiB free"),
         ["CheopsDiskUnwritable"] = (
             With(Up("Site2") with { Disk = Proto.DiskState.Stalled }),
-            "the disk of Site2 is stalled, so that site takes part in no change"),
+            "the disk of Site2 is stalled, so the other sites go on without it"),
         ["CheopsDiskLow"] = (
             Well with { Disk = new("/data", (256 << 20) - 1, 1L << 30) }, "the disk of the data directory has 255 MiB free"),
         ["CheopsCertificateExpired"] = (
@@ -58,7 +58,7 @@ public sealed class AlertRuleTests
             Well with { Services = [new("shop", 3)] }, "the service shop at Site1 has failed its last 3 requests"),
         ["CheopsWritesFailing"] = (
             With(Up("Site2") with { Failing = "shop" }),
-            "the service shop at Site2 keeps failing changes, so other sites execute them first"),
+            "the service shop at Site2 fails changes or hangs on them, so other sites execute them first"),
         ["CheopsReplicaUnverified"] = (
             With(Member(one => one.GivenUp.Add(new(7), Ago(1)))), "Site2 may have executed 1 change that was given up"),
         ["CheopsNotReady"] = (Well with { Readiness = new(true, ["shop"], true) }, "the agent accepts no requests (the agent is draining)"),

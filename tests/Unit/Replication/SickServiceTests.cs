@@ -190,6 +190,81 @@ public sealed class SickServiceTests : CommandedSites
     }
 
     [Fact]
+    public async Task A_repair_of_a_watched_field_undoes_the_rest_of_the_change_too()
+    {
+        await StockAsync("&&");
+        var id = await DoubtAsync(executes: true, body: "{'price':666,'colour':'red'}");
+        await WithinAsync(2000, "Site1", "PATCH", Tea, "{'size':1}");
+        await Sites.PassAsync(2000);
+
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
+
+        Assert.Equal(("1, 1, 1", "none, none, none"), (Seen("price"), Seen("colour")));
+        Assert.Equal("givenUp: skipped, skipped, skipped", await StateOfAsync(id));
+    }
+
+    [Fact]
+    public async Task No_comparison_verifies_a_change_below_the_item_that_the_profile_does_not_describe()
+    {
+        await StockAsync("&");
+        var id = await DoubtAsync(executes: false, "POST", $"{Tea}/secrets");
+        await WithinAsync(2000, "Site1", "PATCH", Tea, "{'price':3}");
+        var advice = $"cheops operations skip {id} --site Site2";
+
+        Assert.Contains(advice, await CheckAsync(), StringComparison.Ordinal);
+        Assert.Contains(advice, (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+        await FailsAsync(RepairAsync(Tea), advice);
+        Assert.Equal("givenUp: skipped, unverified, skipped", await StateOfAsync(id));
+
+        await ApiAsync(HttpMethod.Post, $"operations/{id}/skip", "Site2");
+        Assert.Equal("", await CheckAsync());
+    }
+
+    [Fact]
+    public async Task An_unverified_replica_that_lacks_a_later_change_is_no_source_of_a_repair()
+    {
+        await StockAsync("&");
+        await DoubtAsync(executes: true);
+        Sick.Instead = static (method, _) => method == "PATCH" ? 422 : null;
+        await WithinAsync(2000, "Site1", "PATCH", Tea, "{'price':3}");
+        await Sites.PassAsync(60_000);
+
+        await FailsAsync(CommandAsync($"{Uri.EscapeDataString(Tea)}/repair", site: "Site2"), "is behind");
+        Assert.Equal("3, 1, 3", Seen("price"));
+    }
+
+    [Fact]
+    public async Task A_service_that_hangs_on_one_write_is_named_and_its_strong_reads_go_elsewhere()
+    {
+        await StockAsync("&&");
+        Sick.Pause = new();
+        await WithinAsync(1000, "Site1", "PATCH", Tea, "{'price':3}");
+        await Sites.PassAsync(16_000);
+
+        Assert.Equal("shop", Sites["Site2"].Failing);
+        Assert.Contains("\"price\":3", (await WithinAsync(500, "Site2", "GET", Tea)).Content, StringComparison.Ordinal);
+        Sick.Pause.SetResult();
+    }
+
+    [Fact]
+    public async Task A_strong_read_that_is_handed_on_leaves_a_service_that_turns_out_to_hang()
+    {
+        await GiveUpAsync("&&", executes: true);
+        var frozen = new TaskCompletionSource<string?>();
+        Sites["Site1"].Services["shop"] = _ => frozen.Task;
+        var read = BeginAsync("Site2", "GET", Tea);
+        await Sites.PassAsync(4000);
+        Assert.False(read.IsCompleted);
+
+        Sites["Site1"].Troubles = Sites["Site1"].Troubles.Add("shop", $"{SiteStatus.NoResponse} 3 s");
+        await Sites.PassAsync(2000);
+
+        Assert.True(read.IsCompleted);
+        Assert.Equal((200, "Site3"), (PairOfSites.StatusOf(await read), (await read).Field("Cheops-Site")));
+        frozen.SetResult(null);
+    }
+
+    [Fact]
     public async Task An_unverified_replica_serves_no_strong_read_also_after_a_restart()
     {
         await GiveUpAsync("&&", executes: true);

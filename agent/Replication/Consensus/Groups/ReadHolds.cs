@@ -109,7 +109,7 @@ internal sealed class ReadHolds(
         foreach (var operation in state.QueueOf(key).Concat(actions))
         {
             if (operation.Index >= hold.Before || !operation.IsOpenAt(site)) continue;
-            if ((operation.StepAt(site) == SiteStep.InDoubt ? "it is in doubt" : whyWaiting(operation.Id)) is { } reason)
+            if ((operation.StepAt(site) == SiteStep.InDoubt ? "it is in doubt" : whyWaiting(operation.Id) ?? WhySick(key)) is { } reason)
                 hold.WhyUnfit = $"{site} has not executed operation {operation.Id}: {reason}";
         }
 
@@ -126,6 +126,8 @@ internal sealed class ReadHolds(
             hold.Record = record with { Version = version };
         return true;
     }
+
+    private string? WhySick(ReplicantKey key) => parts.Limiters.Of(key.Service).Failures.IsFailing ? "its service fails or hangs" : null;
 
     // A request below the item that no profile describes has a queue of its own, and may have changed the item.
     private List<OperationState> PossibleActionsOn(ReplicantKey key, long before) =>

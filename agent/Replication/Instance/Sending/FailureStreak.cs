@@ -15,7 +15,7 @@ internal sealed class FailureStreak(TimeProvider time)
     /// <summary>How long a streak outlasts its last failure. The next client's change then tries the service.</summary>
     internal const int KeptMs = 30_000;
 
-    /// <summary>How long a request waits for its response before it counts as hanging.</summary>
+    /// <summary>A request counts as one failure each time it has waited so long for its response, unless its body is large.</summary>
     internal const int HangingMs = 5_000;
 
     private readonly Lock _gate = new();
@@ -31,9 +31,9 @@ internal sealed class FailureStreak(TimeProvider time)
             lock (_gate)
             {
                 var count = IsOlder(_failedAt, KeptMs) ? 0 : _failed.Count;
-                foreach (var (id, sentAt) in _sentAt)
+                foreach (var sentAt in _sentAt.Values)
                 {
-                    if (sentAt >= _executedAt && IsOlder(sentAt, HangingMs) && !_failed.Contains(id)) count++;
+                    if (sentAt >= _executedAt) count += (int)(time.GetElapsedTime(sentAt).TotalMilliseconds / HangingMs);
                 }
 
                 return count >= ChangesMin;

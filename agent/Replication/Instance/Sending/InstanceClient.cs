@@ -274,7 +274,7 @@ internal sealed class InstanceClient(
     {
         var failures = operation.Method == "GET" ? null : limiters.Of(request.Service).Failures;
         ServiceReply? reply = null;
-        failures?.NoteSent(operation.Id);
+        if (operation.BodyHash.IsEmpty) failures?.NoteSent(operation.Id);
         try
         {
             reply = await (receive is null ? service.SendAsync(request, cancellation) : service.ReadAsync(request, receive, cancellation));
