@@ -129,7 +129,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var client = new LocalServiceClient(_settings.Site, _services);
         _tokens = new TokenUsers(client, context.Time);
         _known = new Mirroring(
-            _settings.Site, _profiles, _mesh.Node, _secrets.KnownFiles(), _tokens, _deadlines, context.Time, Warn);
+            _settings.Site, _profiles, _mesh.Node, _secrets.KnownFiles(), _disk, _tokens, _deadlines, context.Time, Warn);
         _credentials = SiteCredentials.Make(() => _settings, _deadlines, context.Time);
         _versions = new VersionWatch(
             _services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);

@@ -100,7 +100,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         try
         {
             using var certificate = SiteAuthority.Pair(given.Control, state.LinkKey);
-            await using var call = await LeafCall.ConnectAsync(
+            await using var call = await parts.Connect(
                 at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == other.Key, both.Token);
             var answer = await call.AskAsync(JoinTalk.Sites, state.Own.Written, both.Token);
             if (JoinTalk.ReadWelcome(answer, out _) is not { } told) return true;

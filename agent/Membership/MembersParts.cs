@@ -1,6 +1,8 @@
 using System.Net;
+using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Mesh.Relaying;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
@@ -55,6 +57,10 @@ internal sealed class MembersParts
 
     /// <summary>Measures the round trip to <c>host:port</c>; null when nobody answers there.</summary>
     public required Func<string, CancellationToken, Task<TimeSpan?>> Measure { get; init; }
+
+    /// <summary>Connects to another site's port for links: <see cref="LeafCall.ConnectAsync"/>.</summary>
+    public Func<string, int, X509Certificate2, Func<X509Certificate2, bool>, CancellationToken, Task<LeafCall>> Connect { get; init; } =
+        LeafCall.ConnectAsync;
 
     /// <summary>Asks the inviting site for this site's welcome again: <see cref="Joining.AskAgainAsync"/>.</summary>
     public required Func<MemberState, JoinLine, CancellationToken, Task<Welcome>> AskAgain { get; init; }

@@ -152,7 +152,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
 
             async Task ConnectAsync()
             {
-                await using var call = await LeafCall.ConnectAsync(
+                await using var call = await parts.Connect(
                     at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == key, closing);
             }
         }

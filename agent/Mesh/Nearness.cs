@@ -6,12 +6,15 @@ namespace Cheops.Agent.Mesh;
 internal static class Nearness
 {
     /// <summary>Sites that are there first, of these the one with the shortest way first; ties in the order of their names.</summary>
+    /// <remarks>Another site with a sick disk comes after the rest that are there: it records no change, and its replicas lag.</remarks>
     public static IEnumerable<SiteStatus> NearestFirst(this IEnumerable<SiteStatus> sites) =>
-        sites.OrderBy(site => IsThere(site) ? 0 : 1).ThenByDistance(static site => site.RoundTrip, static site => site.Name);
+        sites.OrderBy(site => !IsThere(site)).ThenBy(IsOtherWithSickDisk)
+            .ThenByDistance(static site => site.RoundTrip, static site => site.Name);
 
-    /// <summary>This site first, then the others by their distance, whether they are there or not.</summary>
+    /// <summary>This site first, then the others by their distance, whether they are there or not; sick disks last.</summary>
     public static IEnumerable<T> SelfFirst<T>(this ImmutableArray<SiteStatus> known, IEnumerable<T> sites, Func<T, string> nameOf) =>
         sites.OrderBy(site => known.Named(nameOf(site)) is { IsSelf: true } ? 0 : 1)
+            .ThenBy(site => IsOtherWithSickDisk(known.Named(nameOf(site))))
             .ThenByDistance(site => known.Named(nameOf(site))?.RoundTrip, nameOf);
 
     /// <summary>The names of sites by their distance, whether they are there or not.</summary>
@@ -23,6 +26,8 @@ internal static class Nearness
     public static IEnumerable<string> SelfThenNearest(this ImmutableArray<SiteStatus> known, IEnumerable<string> names) =>
         names.OrderBy(name => known.Named(name) switch { { IsSelf: true } => 0, { State: SiteState.Up } => 1, _ => 2 })
             .ThenByDistance(name => known.Named(name)?.RoundTrip, static name => name);
+
+    private static bool IsOtherWithSickDisk(SiteStatus? site) => site is { IsSelf: false, Disk: not Proto.DiskState.Working };
 
     // The shortest round trip first. Sites that were not measured come last, and ties are in the order of names.
     private static IEnumerable<T> ThenByDistance<T>(this IOrderedEnumerable<T> sites, Func<T, TimeSpan?> trip, Func<T, string> name) =>

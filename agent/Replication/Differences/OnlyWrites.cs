@@ -34,7 +34,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
 
     public bool AppliesTo(WriteContext write) => write.Source == SiteSource.Only;
 
-    public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(_context.UnlessDiskStallsAsync(() => MakeAsync(write)));
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(_context.Disk.UnlessItStallsAsync(() => MakeAsync(write)));
 
     private async Task<WriteOutcome?> MakeAsync(WriteContext write)
     {

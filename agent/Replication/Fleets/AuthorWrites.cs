@@ -16,6 +16,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Store;
 
 namespace Cheops.Agent.Replication.Fleets;
 
@@ -48,7 +49,15 @@ internal sealed class AuthorWrites(
         else WriterBook.RequireRoom(author, records.AddressOf(write.Replicant), write);
         var hidden = write.Kind == OperationKind.Delete ? await LookAtDependentsAsync(author, write) : [];
         var evidence = write.Kind == OperationKind.Delete ? await ReadBeforeAsync(fleet, write) : null;
-        await author.IntendAsync(IntentOf(write, hidden), capture.EntriesAddedBy(author, write));
+        try
+        {
+            await author.IntendAsync(IntentOf(write, hidden), capture.EntriesAddedBy(author, write));
+        }
+        catch (IOException e) when (DiskErrors.IsFull(e))
+        {
+            throw new FleetException(507, $"the disk of {context.Site} is full, so the change was not made. Free space there, and retry");
+        }
+
         _hidden[fleet] = hidden;
         _unsettled[fleet] = new(write, null);
         if (write.Kind == OperationKind.Delete) author.NoteDeletion(write.AtUnixMs, string.Join(' ', write.Marks()));

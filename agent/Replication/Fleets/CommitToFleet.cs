@@ -3,6 +3,7 @@ using Cheops.Agent.Fleets;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
@@ -18,7 +19,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         var operation = write.Operation with { Options = new() { Spools = write.Spools } };
         try
         {
-            var made = await context.UnlessDiskStallsAsync(
+            var made = await context.Disk.UnlessItStallsAsync(
                 () => records.Site.Find(named.Name) is { } fleet ? MakeAsync(fleet, operation) : FoundAsync(named, operation));
             return Conclude(write, named.Name, made);
         }

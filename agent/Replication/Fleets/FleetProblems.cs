@@ -10,7 +10,7 @@ internal static class FleetProblems
     public static Problem Refused(int status, string detail) => new()
     {
         Kind = "fleet-refused",
-        Title = status == 503 ? "The fleet cannot be changed now" : "The request does not fit the fleet",
+        Title = status >= 500 ? "The fleet cannot be changed now" : "The request does not fit the fleet",
         Status = status,
         Detail = detail,
         Stage = Stage.Plan,

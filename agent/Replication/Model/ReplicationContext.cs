@@ -115,19 +115,6 @@ internal sealed class ReplicationContext
         if (told is not null && !Closing.IsCancellationRequested) Events.Publish(new ChangeInterrupted(key, operation, told));
     }
 
-    /// <summary>Runs work that may block on the disk. If that stalls, the work is left to finish by itself.</summary>
-    /// <exception cref="OperationCanceledException">The disk has stalled.</exception>
-    public Task<T> UnlessDiskStallsAsync<T>(Func<Task<T>> work)
-    {
-        return RunAsync().WaitAsync(Disk.Stalled);
-
-        async Task<T> RunAsync()
-        {
-            await Scheduling.Yield();
-            return await work();
-        }
-    }
-
     public DeadlineScope DeadlineIn(int ms, CancellationToken cancellation = default) => new(ms, Time, cancellation);
 
     /// <summary>A queue for background work. An exception that no attempt expects is published, so that it shows in the log.</summary>

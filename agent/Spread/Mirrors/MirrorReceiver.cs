@@ -19,7 +19,7 @@ internal sealed class MirrorReceiver(
     /// <summary>The response's body for a resource that its <see cref="MirrorCreator"/> could not have created here.</summary>
     public const string Refused = "refused";
 
-    /// <summary>The response's body when the service cannot be asked now.</summary>
+    /// <summary>The response's body when the service cannot be asked now, or the disk is sick.</summary>
     public const string Later = "later";
 
     private readonly LocalServiceClient _client = new(site, services);
@@ -44,7 +44,9 @@ internal sealed class MirrorReceiver(
             return;
         }
 
-        var result = hasStates ? Compare(from, Encoding.ASCII.GetString(body.Span).Split('\n', StringSplitOptions.RemoveEmptyEntries)) : "";
+        var result = hasStates
+            ? await CompareAsync(from, Encoding.ASCII.GetString(body.Span).Split('\n', StringSplitOptions.RemoveEmptyEntries))
+            : "";
         if (!hasStates && Mirror.Read(body) is { } mirror && mirror.Site == from
             && mirrors.IsAllowed(mirror, Grant.All, mesh.GrantTo(from)))
         {
@@ -57,10 +59,10 @@ internal sealed class MirrorReceiver(
     // The creator is judged once. A resource outlives its creator's rights.
     private async Task<string> TakeAsync(Mirror mirror)
     {
-        var stored = mirrors.Stored(mirror);
+        var stored = await mirrors.StoredAsync(mirror);
         if (stored is null || !stored.Creator.Span.SequenceEqual(mirror.Creator.Span))
         {
-            if (stored is not null) mirrors.Remove(stored);
+            if (stored is not null) await mirrors.RemoveAsync(stored);
             try
             {
                 if (!await CouldBeMadeHereAsync(mirror)) return Refused;
@@ -71,8 +73,7 @@ internal sealed class MirrorReceiver(
             }
         }
 
-        mirrors.Put(mirror);
-        return "";
+        return !await mirrors.PutAsync(mirror) && mirrors.HasSickDisk ? Later : "";
     }
 
     // Earlier releases name no creator. Without a prefix, their sites could name any user anyway.
@@ -89,11 +90,11 @@ internal sealed class MirrorReceiver(
     }
 
     // Removes the copies that the site no longer names, and returns the states that this site lacks.
-    private string Compare(string from, string[] states)
+    private async Task<string> CompareAsync(string from, string[] states)
     {
         var names = states.Select(static state => state.Split(' ')[0]).ToHashSet(StringComparer.Ordinal);
         var copies = mirrors.All.Where(mirror => mirror.Site == from).ToArray();
-        foreach (var gone in copies.Where(mirror => !names.Contains(mirror.Name))) mirrors.Remove(gone);
+        foreach (var gone in copies.Where(mirror => !names.Contains(mirror.Name))) await mirrors.RemoveAsync(gone);
         return string.Join('\n', states.Except(copies.Select(static mirror => mirror.State)));
     }
 }

@@ -49,8 +49,6 @@ internal sealed class MirrorRefresher(string site, MirrorStore mirrors, MirrorRe
     /// <inheritdoc/>
     public async ValueTask SeeAsync(SiteClient siteClient, PlannedRequest request, int status)
     {
-        // Mirrors are on the disk: not on a thread that serves sockets.
-        await Scheduling.Yield();
         var isChange = status < 300 && !RequestPlanner.IsRead(request.Exchange.Request);
         var isDeletion = isChange && request.Exchange.Request.Method == HttpMethod.Delete
             && request.Profile.Paths.Match(request.Exchange.Path).Kind != PathKind.Action;
@@ -81,10 +79,10 @@ internal sealed class MirrorRefresher(string site, MirrorStore mirrors, MirrorRe
         var replaces = isChange || MirrorReaders.Replaces(view.Client, view.Before);
         if (!replaces && !view.WouldFind) return false;
         using var asked = anonymous?.Take() ?? new AskedSite(site, await siteClient.AskAsync(request, site, question));
-        if (!asked.Has || !replaces) return NoteWithoutState(mirror, view, asked, isChange);
+        if (!asked.Has || !replaces) return await NoteWithoutStateAsync(mirror, view, asked, isChange);
         var text = await ReadStateAsync(asked);
         if (!MayKeep(text.Span, mirror, view)) text = default;
-        return mirrors.PutOwn(mirror with { HeardUnixMs = NowMs, Text = text, Readers = view.After });
+        return await mirrors.PutOwnAsync(mirror with { HeardUnixMs = NowMs, Text = text, Readers = view.After });
     }
 
     private static bool MayBePublic(in PlannedRequest request, View view) =>
@@ -103,20 +101,20 @@ internal sealed class MirrorRefresher(string site, MirrorStore mirrors, MirrorRe
         return (seen, asked.Has ? asked.Take() : null);
     }
 
-    private bool NoteWithoutState(Mirror mirror, View view, SiteObservation seen, bool isChange)
+    private async Task<bool> NoteWithoutStateAsync(Mirror mirror, View view, SiteObservation seen, bool isChange)
     {
         if (seen.HasNone && view.WouldFind)
         {
-            mirrors.Remove(mirror);
+            await mirrors.RemoveAsync(mirror);
             return false;
         }
 
         // A role may allow a create or a deletion without the read.
         if (isChange && seen.Status == 403 && (mirror.IsEnding || !mirror.Creator.IsEmpty))
-            return mirrors.PutOwn(mirror with { HeardUnixMs = NowMs, Readers = view.After });
+            return await mirrors.PutOwnAsync(mirror with { HeardUnixMs = NowMs, Readers = view.After });
 
         // The resource is no longer for anybody, whichever client has noticed that.
-        if (view.Before != mirror.Readers) mirrors.PutOwn(mirror with { Readers = view.Before });
+        if (view.Before != mirror.Readers) await mirrors.PutOwnAsync(mirror with { Readers = view.Before });
         return false;
     }
 

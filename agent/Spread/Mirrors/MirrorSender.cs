@@ -155,7 +155,13 @@ internal sealed class MirrorSender : IDisposable
         var due = own.Where(mirror => wanted.Contains(mirror.State) && peer.Refused.GetValueOrDefault(mirror.Name) != mirror.State);
         foreach (var mirror in due)
         {
-            if (unanswering.Contains(mirror.Service) || _mirrors.Stored(mirror) is not { } stored) continue;
+            if (unanswering.Contains(mirror.Service)) continue;
+            if (await _mirrors.StoredAsync(mirror) is not { } stored)
+            {
+                if (_mirrors.HasSickDisk) throw new IOException($"the cached copy of {mirror.Path} cannot be read now");
+                continue;
+            }
+
             var sent = mirror with { Others = [], Text = stored.Text, Creator = judgesCreators ? stored.Creator : default };
             var result = Encoding.ASCII.GetString((await PostAsync(site, "/thing", sent.Write())).Span);
             if (result == MirrorReceiver.Later) unanswering.Add(mirror.Service);
@@ -164,7 +170,7 @@ internal sealed class MirrorSender : IDisposable
         }
 
         peer.MayHaveCopies = own.Length > 0;
-        if (unanswering is [var service, ..]) throw new IOException($"{service} at {site} does not respond");
+        if (unanswering is [var service, ..]) throw new IOException($"{site} cannot take resources of {service} now");
     }
 
     private async Task<ReadOnlyMemory<byte>> PostAsync(string site, string path, ReadOnlyMemory<byte> body)

@@ -4,7 +4,9 @@ using System.Text;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
 using Cheops.Store;
 
 namespace Cheops.Agent.Spread.Mirrors;
@@ -24,6 +26,7 @@ internal sealed class MirrorStore
     private readonly string _site;
     private readonly ProfileSet _profiles;
     private readonly SmallFiles _files;
+    private readonly IDiskHealth _disk;
     private readonly TimeProvider _time;
     private readonly Action<string> _warn;
     private readonly Lock _gate = new();
@@ -38,9 +41,9 @@ internal sealed class MirrorStore
     /// <param name="files">Where they are kept.</param>
     /// <param name="warn">Told of what is not kept.</param>
     /// <exception cref="IOException">They cannot be read.</exception>
-    public MirrorStore(string site, ProfileSet profiles, SmallFiles files, TimeProvider time, Action<string> warn)
+    public MirrorStore(string site, ProfileSet profiles, SmallFiles files, IDiskHealth disk, TimeProvider time, Action<string> warn)
     {
-        (_site, _profiles, _files, _time, _warn) = (site, profiles, files, time, warn);
+        (_site, _profiles, _files, _disk, _time, _warn) = (site, profiles, files, disk, time, warn);
         foreach (var name in files.Names)
         {
             if (Mirror.Read(files.Read(name)) is { } mirror && mirror.Name == name) Replace(mirror, mirror);
@@ -49,6 +52,9 @@ internal sealed class MirrorStore
 
     /// <summary>Whether others know any of this site's.</summary>
     public bool HasOwn => Volatile.Read(ref _ownCount) > 0;
+
+    /// <summary>Whether the disk may be why a mirror is not read or kept.</summary>
+    public bool HasSickDisk => _disk.State != DiskState.Working;
 
     /// <summary>Whether any of a service at other sites may be known.</summary>
     public bool HasOthersOf(string service) => Array.IndexOf(_servicesOfOthers, service) >= 0;
@@ -124,10 +130,42 @@ internal sealed class MirrorStore
     }
 
     /// <summary>What was heard of it last, in JSON; empty for nothing.</summary>
-    public ReadOnlyMemory<byte> TextOf(Mirror mirror) => Stored(mirror)?.Text ?? default;
+    public async Task<ReadOnlyMemory<byte>> TextOfAsync(Mirror mirror) => (await StoredAsync(mirror))?.Text ?? default;
 
     /// <summary>All that the disk has under its name; null for nothing.</summary>
-    public Mirror? Stored(Mirror mirror)
+    public Task<Mirror?> StoredAsync(Mirror mirror) => OnDiskAsync(() => Stored(mirror));
+
+    /// <summary>Notes something of this site, or what it is now. Nothing happens when it is known as that.</summary>
+    /// <returns>False when it cannot be kept: then it is not known.</returns>
+    public Task<bool> PutOwnAsync(Mirror mirror) => OnDiskAsync(() => PutOwn(mirror));
+
+    /// <summary>Stores a mirror.</summary>
+    /// <returns>False when it cannot be kept: then it is not known.</returns>
+    public Task<bool> PutAsync(Mirror mirror) => OnDiskAsync(() => Put(mirror));
+
+    /// <summary>Removes the mirror of a resource that is gone. It is unknown at once; the task waits for its file's removal.</summary>
+    public Task RemoveAsync(Mirror mirror)
+    {
+        Replace(mirror, null);
+        if (mirror.Site == _site) Interlocked.Increment(ref _version);
+        return OnDiskAsync(() => RemoveFile(mirror));
+    }
+
+    // No request waits for a stalled disk because of a cached copy. The result is then the default: nothing is read or kept.
+    private async Task<T?> OnDiskAsync<T>(Func<T> work)
+    {
+        if (_disk.State == DiskState.Stalled) return default;
+        try
+        {
+            return await _disk.UnlessItStallsAsync(() => Task.FromResult(work()));
+        }
+        catch (OperationCanceledException)
+        {
+            return default;
+        }
+    }
+
+    private Mirror? Stored(Mirror mirror)
     {
         try
         {
@@ -140,9 +178,7 @@ internal sealed class MirrorStore
         }
     }
 
-    /// <summary>Notes something of this site, or what it is now. Nothing happens when it is known as that.</summary>
-    /// <returns>False when it cannot be kept: then it is not known.</returns>
-    public bool PutOwn(Mirror mirror)
+    private bool PutOwn(Mirror mirror)
     {
         var before = OwnAt(mirror.Service, Encoding.ASCII.GetBytes(mirror.Path));
         var (stored, isMadeAnew) = (before is null ? null : Stored(before), !mirror.Creator.IsEmpty);
@@ -160,9 +196,7 @@ internal sealed class MirrorStore
         return true;
     }
 
-    /// <summary>Stores a mirror.</summary>
-    /// <returns>False when it cannot be kept: then it is not known.</returns>
-    public bool Put(Mirror mirror)
+    private bool Put(Mirror mirror)
     {
         try
         {
@@ -182,18 +216,17 @@ internal sealed class MirrorStore
         }
     }
 
-    /// <summary>Removes the mirror of a resource that is gone.</summary>
-    public void Remove(Mirror mirror)
+    private bool RemoveFile(Mirror mirror)
     {
-        Replace(mirror, null);
-        if (mirror.Site == _site) Interlocked.Increment(ref _version);
         try
         {
             _files.Remove(mirror.Name);
+            return true;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             _warn($"the cached copy of {mirror.Path} cannot be removed: {e.Message}");
+            return false;
         }
     }
 
@@ -212,7 +245,7 @@ internal sealed class MirrorStore
     {
         if (_servicesOfOthers.Length == 0 || (other.Grant.Levels.IsEmpty && granted.Levels.IsEmpty)) return;
         foreach (var mirror in All.Where(mirror => mirror.Site == other.Name && !IsAllowed(mirror, other.Grant, granted)).ToArray())
-            Remove(mirror);
+            _ = RemoveAsync(mirror);
     }
 
     /// <summary>Removes the resources that were deleted long ago, and those of sites that have left the mesh.</summary>
@@ -220,7 +253,7 @@ internal sealed class MirrorStore
     {
         var deletedBefore = _time.GetUtcNow().ToUnixTimeMilliseconds() - MirrorEndingKeepMs;
         var expired = All.Where(mirror => (mirror.IsEnding && mirror.HeardUnixMs < deletedBefore) || !isMember(mirror.Site));
-        foreach (var mirror in expired.ToArray()) Remove(mirror);
+        foreach (var mirror in expired.ToArray()) _ = RemoveAsync(mirror);
     }
 
     private void Replace(Mirror before, Mirror? now)

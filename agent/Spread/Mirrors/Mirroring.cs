@@ -18,10 +18,10 @@ internal sealed class Mirroring : IDisposable
     /// <param name="warn">Told what a person should know of.</param>
     /// <exception cref="IOException">It cannot be read.</exception>
     public Mirroring(
-        string site, ProfileSet profiles, IMesh mesh, SmallFiles files, TokenUsers tokens, Deadlines deadlines, TimeProvider time,
-        Action<string> warn)
+        string site, ProfileSet profiles, IMesh mesh, SmallFiles files, IDiskHealth disk, TokenUsers tokens, Deadlines deadlines,
+        TimeProvider time, Action<string> warn)
     {
-        var mirrors = Store = new MirrorStore(site, profiles, files, time, warn);
+        var mirrors = Store = new MirrorStore(site, profiles, files, disk, time, warn);
         var readers = new MirrorReaders(tokens);
         Shown = new MirrorsShown(site, mirrors, readers, new AccessVerdicts(time), mesh);
         Refresher = new MirrorRefresher(site, mirrors, readers, Shown, time);

@@ -74,14 +74,14 @@ internal sealed class MirrorsShown(string site, MirrorStore mirrors, MirrorReade
         // Its site itself says that it is gone.
         foreach (var gone in known.Where(mirror => asked.All.Any(one => one.Site == mirror.Site && one.HasNone)))
         {
-            if (MirrorReaders.WouldFind(client, gone.Readers) && !HasEncodedSlash(exchange.Path)) mirrors.Remove(gone);
+            if (MirrorReaders.WouldFind(client, gone.Readers) && !HasEncodedSlash(exchange.Path)) await mirrors.RemoveAsync(gone);
         }
 
         var user = AccessVerdicts.UserOf(request);
         var away = known.FirstOrDefault(mirror => IsAway(asked, mirror) && VerdictOn(request, user, mirror) != false);
         if (away is null) return null;
         var why = asked.WhoIsMissing();
-        var text = TakesMirror(request) && May(request, client, user, away) ? mirrors.TextOf(away) : default;
+        var text = TakesMirror(request) && May(request, client, user, away) ? await mirrors.TextOfAsync(away) : default;
         return text.IsEmpty
             ? Reply.Refuse(SpreadProblems.Away(away.Site, why))
             : Reply.Document(text, ResponseNote.Warning(site, $"this is a cached copy from {away.Site}, as of {TimeOf(away)}. {why}"));
@@ -103,7 +103,7 @@ internal sealed class MirrorsShown(string site, MirrorStore mirrors, MirrorReade
         {
             var readable = away.Where(mirror => May(request, client, user, mirror))
                 .OrderBy(static mirror => mirror.Path, StringComparer.Ordinal).ToArray();
-            var texts = readable.Select(mirrors.TextOf).Where(static text => !text.IsEmpty).ToArray();
+            var texts = await TextsOfAsync(readable);
             if (texts.Length == 0) continue;
             lists.Add(open(away.Key, new MirroredList(
                 texts, like, request.Profile.Paths.Match(request.Exchange.Path).Resource, request.Profile)));
@@ -113,6 +113,17 @@ internal sealed class MirrorsShown(string site, MirrorStore mirrors, MirrorReade
         }
 
         return lists.ToImmutable();
+    }
+
+    private async Task<ReadOnlyMemory<byte>[]> TextsOfAsync(Mirror[] known)
+    {
+        var texts = new List<ReadOnlyMemory<byte>>(known.Length);
+        foreach (var mirror in known)
+        {
+            if (await mirrors.TextOfAsync(mirror) is { IsEmpty: false } text) texts.Add(text);
+        }
+
+        return [.. texts];
     }
 
     // A mirror serves only a read of the resource itself, by a client that accepts an old state.

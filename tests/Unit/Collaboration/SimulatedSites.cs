@@ -179,7 +179,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
             var tokens = new TokenUsers(this, all.Time);
             _parts = new RequestParts
             {
-                Mirroring = new Mirroring(name, profiles, this, KnownFiles, tokens, _deadlines, all.Time, Warnings.Enqueue),
+                Mirroring = new Mirroring(name, profiles, this, KnownFiles, Disk, tokens, _deadlines, all.Time, Warnings.Enqueue),
                 Site = name,
                 Services = _pools.ToFrozenDictionary(
                     pool => pool.Key, pool => new LocalService(pool.Key, profiles.For(pool.Key), pool.Value)),
@@ -218,6 +218,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         /// <summary>What is kept of resources that sites know of each other.</summary>
         public SmallFiles KnownFiles { get; } = new(null);
+
+        /// <summary>The state of the disk that has <see cref="KnownFiles"/>.</summary>
+        public MemoryDiskHealth Disk { get; } = new();
 
         /// <summary>Its replication; null before there is one.</summary>
         public SiteReplication? Replication { get; private set; }

@@ -6,6 +6,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto.Links;
@@ -137,6 +138,7 @@ internal sealed class FewMembers : IAsyncDisposable
                 AllLinked = all._allLinked,
                 Apply = options => Task.FromResult(Applied = options),
                 Measure = (address, _) => Measure(address),
+                Connect = static (host, _, _, _, _) => Task.FromException<LeafCall>(new LeafException(LeafFailure.NotReached, host)),
                 AskAgain = (_, line, _) =>
                 {
                     AskedAgain.Add(line.Id);

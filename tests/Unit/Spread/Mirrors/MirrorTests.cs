@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Spread.Mirrors;
+using Cheops.Proto;
 using Cheops.Store;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Twins.Kubernetes;
@@ -192,20 +193,41 @@ public sealed class MirrorTests : IAsyncLifetime
         await _sites.UntilAsync("all forget it", () => Names.All(name => !_sites[name].KnownFiles.Names.Any()));
     }
 
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site2")]
+    public async Task A_create_does_not_wait_for_a_stalled_disk_and_says_where_it_is_not_visible(string stalled)
+    {
+        _sites[stalled].Disk.State = DiskState.Stalled;
+        var made = await MakeAsync("Site1", "Site1 + Site2", "a");
+        Assert.Contains("the new resource is only at Site1, and is not visible at Site2", made.Field("Warning"), StringComparison.Ordinal);
+        Assert.Empty(_sites[stalled].KnownFiles.Names);
+    }
+
     [Fact]
-    public void What_is_known_is_there_after_a_restart()
+    public async Task A_site_gets_the_mirror_when_its_disk_works_again()
+    {
+        _sites["Site2"].Disk.State = DiskState.Stalled;
+        await MakeAsync("Site1", "Site1 + Site2", "a");
+        _sites["Site2"].Disk.State = DiskState.Working;
+        await _sites.PassAsync(35_000);
+        Assert.Equal("a@Site1", await ListAsync("Site2"));
+    }
+
+    [Fact]
+    public async Task What_is_known_is_there_after_a_restart()
     {
         var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("kubernetes")!], out _);
-        MirrorStore Open() => new("Site2", profiles, new SmallFiles(Path.Combine(_directory.FullName, "known")), TimeProvider.System,
-            static warning => Assert.Fail(warning));
+        MirrorStore Open() => new("Site2", profiles, new SmallFiles(Path.Combine(_directory.FullName, "known")), IDiskHealth.Unwatched,
+            TimeProvider.System, static warning => Assert.Fail(warning));
         var thing =
             new Mirror("Site1", "kube", "/apis/networking.k8s.io/v1/namespaces/n/ingresses/a") { Text = "{}"u8.ToArray(), Changed = 3 };
-        Assert.True(Open().Put(thing));
+        Assert.True(await Open().PutAsync(thing));
         var again = Open();
         var known = Assert.Single(again.At("kube", "/apis/networking.k8s.io/v1beta1/namespaces/n/ingresses/a/status"u8));
         Assert.Equal((thing.State, "{}", true, false),
-            (known.State, Encoding.UTF8.GetString(again.TextOf(known).Span), again.HasOthersOf("kube"), again.HasOwn));
-        again.Remove(known);
+            (known.State, Encoding.UTF8.GetString((await again.TextOfAsync(known)).Span), again.HasOthersOf("kube"), again.HasOwn));
+        await again.RemoveAsync(known);
         Assert.Empty(Open().All);
     }
 }
