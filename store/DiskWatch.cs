@@ -12,6 +12,9 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
     /// <summary>A disk is stalled when a write has waited this long, and no sync has ended meanwhile.</summary>
     public static readonly TimeSpan StallTime = TimeSpan.FromSeconds(5);
 
+    /// <summary>A disk is slow when a write has waited this long, and until a sync begins and ends between two ticks.</summary>
+    public static readonly TimeSpan SlowTime = TimeSpan.FromSeconds(1);
+
     /// <summary>A full disk works again when it has had room for this long. The log frees and takes the last room by turns.</summary>
     public static readonly TimeSpan RoomTime = TimeSpan.FromSeconds(3);
 
@@ -34,6 +37,7 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
     private TimeSpan _roomLeftToProve;
     private bool _isStalled;
     private bool _wasWaiting;
+    private bool _isSlow;
 
     /// <summary>Begins to watch.</summary>
     public DiskWatch(DiskWrites writes, TimeProvider time)
@@ -51,6 +55,9 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
 
     /// <inheritdoc/>
     public CancellationToken Stalled => _stall.Token;
+
+    /// <summary>Raised when the disk becomes slow (true) or ceases to be, with no lock held. A slow disk is a working one.</summary>
+    public event Action<bool>? SlownessChanged;
 
     /// <summary>Told true at each tick while a write keeps its thread for long, and false once afterwards.</summary>
     public Action<bool>? Waiting { get; init; }
@@ -81,7 +88,9 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
         var passed = TimeSpan.FromTicks(Math.Min(_time.GetElapsedTime(_tickedAt).Ticks, 2 * Tick.Ticks));
         var now = _writes.Now;
         var isQuiet = now == _seen && now.Oldest == 0;
+        var hasSyncedQuickly = _writes.NewestSynced > _seen.Begun;
         JudgeWrites(now, passed);
+        if (_isSlow ? hasSyncedQuickly : _waited >= SlowTime) SlownessChanged?.Invoke(_isSlow = !_isSlow);
         var isWaiting = _isStalled || _waited >= Tick;
         if (isWaiting || _wasWaiting) Waiting?.Invoke(_wasWaiting = isWaiting);
         var (state, stall) = (Judge(passed), _isStalled ? _stall : null);

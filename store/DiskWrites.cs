@@ -7,6 +7,7 @@ public sealed class DiskWrites
     private readonly List<long> _waiting = [];
     private long _begun;
     private long _syncs;
+    private long _newestSynced;
     private volatile bool _hasLastSyncFailed;
 
     /// <summary>The system calls of this process. Time in a queue of the agent is not in them, so a busy agent blames no disk.</summary>
@@ -23,6 +24,9 @@ public sealed class DiskWrites
             lock (_gate) return (_begun, _waiting.Count > 0 ? _waiting[0] : 0, _syncs);
         }
     }
+
+    /// <summary>The highest number of a sync that has ended.</summary>
+    internal long NewestSynced => Interlocked.Read(ref _newestSynced);
 
     /// <summary>Whether the last sync has failed. Whoever wrote a small file or a body tries again, and needs no restart.</summary>
     internal bool HasLastSyncFailed => _hasLastSyncFailed;
@@ -45,7 +49,10 @@ public sealed class DiskWrites
     {
         lock (_gate)
         {
-            if (_waiting.Remove(number) && isSync) (_syncs, _hasLastSyncFailed) = (_syncs + 1, hasFailed);
+            if (!_waiting.Remove(number) || !isSync) return;
+            _syncs++;
+            _hasLastSyncFailed = hasFailed;
+            Interlocked.Exchange(ref _newestSynced, Math.Max(_newestSynced, number));
         }
     }
 

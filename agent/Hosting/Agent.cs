@@ -112,6 +112,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _disk = new DiskWatch(context.Writes, context.Time) { Waiting = new BlockedThreads(context.CoarseTime).Relieve };
         _disk.Add(new DiskRoom(context.Data.Path).Check);
         _disk.Changed += () => _mesh.Node.SetDisk(_disk.State);
+        _disk.SlownessChanged += isSlow => _mesh.Node.SetSlowDisk(isSlow);
         _workflows = new WorkflowTable(context.Time, WorkflowIds.Next, _profiles) { Shrunk = context.MemoryFreed };
         var sweep = TimeSpan.FromMilliseconds(WorkflowSweepMs);
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);

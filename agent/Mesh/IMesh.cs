@@ -224,6 +224,9 @@ public sealed record SiteStatus
     /// <summary>The state of its disk, as it was heard last. Agents up to 0.3.0 do not tell it.</summary>
     public DiskState Disk { get; init; }
 
+    /// <summary>Whether its syncs take a second or more, so that a change which it decides holds up later ones for seconds.</summary>
+    public bool HasSlowDisk { get; init; }
+
     /// <summary>Whether it is up and can record something: a site with a sick disk takes no part in a change.</summary>
     public bool IsUpAndWritable => State == SiteState.Up && Disk == DiskState.Working;
 

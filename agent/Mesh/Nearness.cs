@@ -6,7 +6,7 @@ namespace Cheops.Agent.Mesh;
 internal static class Nearness
 {
     /// <summary>Sites that are there first, of these the one with the shortest way first; ties in the order of their names.</summary>
-    /// <remarks>Another site with a sick disk comes after the rest that are there: it records no change, and its replicas lag.</remarks>
+    /// <remarks>Another site with a sick or slow disk comes after the rest that are there: its changes and replicas lag.</remarks>
     public static IEnumerable<SiteStatus> NearestFirst(this IEnumerable<SiteStatus> sites) =>
         sites.OrderBy(site => !IsThere(site)).ThenBy(IsOtherWithSickDisk)
             .ThenByDistance(static site => site.RoundTrip, static site => site.Name);
@@ -27,7 +27,8 @@ internal static class Nearness
         names.OrderBy(name => known.Named(name) switch { { IsSelf: true } => 0, { State: SiteState.Up } => 1, _ => 2 })
             .ThenByDistance(name => known.Named(name)?.RoundTrip, static name => name);
 
-    private static bool IsOtherWithSickDisk(SiteStatus? site) => site is { IsSelf: false, Disk: not Proto.DiskState.Working };
+    private static bool IsOtherWithSickDisk(SiteStatus? site) =>
+        site is { IsSelf: false } and ({ Disk: not Proto.DiskState.Working } or { HasSlowDisk: true });
 
     // The shortest round trip first. Sites that were not measured come last, and ties are in the order of names.
     private static IEnumerable<T> ThenByDistance<T>(this IOrderedEnumerable<T> sites, Func<T, TimeSpan?> trip, Func<T, string> name) =>

@@ -100,6 +100,9 @@ public sealed record HeartbeatStatus
     /// <summary>The state of the sender's disk; working where it does not say.</summary>
     public DiskState Disk { get; init; }
 
+    /// <summary>Whether the sender's syncs take a second or more.</summary>
+    public bool HasSlowDisk { get; init; }
+
     /// <summary>What the sender allows the receiver, by service and <c>*</c> for the others; empty when it may write to all.</summary>
     public ImmutableDictionary<string, string> Allows { get; init; } = ImmutableDictionary<string, string>.Empty;
 
@@ -200,6 +203,7 @@ public sealed record HeartbeatStatus
     private void WriteDisk(Utf8JsonWriter json)
     {
         if (Disk != DiskState.Working) json.WriteString("disk", Disk.Name());
+        if (HasSlowDisk) json.WriteBoolean("slowDisk", true);
     }
 
     // Whatever a later version calls a sick disk, it is a sick one.
@@ -268,6 +272,7 @@ public sealed record HeartbeatStatus
                 UserServices = ServicesIn(root, "users"),
                 Failing = ServicesIn(root, "failing"),
                 Disk = DiskIn(root),
+                HasSlowDisk = root.TryGetProperty("slowDisk", out var slowDisk) && slowDisk.GetBoolean(),
                 RoundTrips = Members(root, "roundTrips", Bounds.SiteCountMax, value => Math.Clamp(value.GetInt64(), 0, 3_600_000_000)),
             };
         }

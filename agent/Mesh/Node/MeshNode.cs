@@ -310,6 +310,14 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         Beat();
     }
 
+    /// <summary>Changes whether this site's disk is slow.</summary>
+    public void SetSlowDisk(bool isSlow)
+    {
+        _own.SetSlowDisk(isSlow);
+        Publish();
+        Beat();
+    }
+
     // A site that knows no other has nothing to tick. Links without streams do with two ticks at a time, which saves wake-ups.
     private void Pace()
     {

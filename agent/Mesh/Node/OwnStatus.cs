@@ -14,7 +14,7 @@ internal sealed class OwnStatus(MeshOptions options)
     private volatile ImmutableDictionary<string, string> _troubles = ImmutableDictionary<string, string>.Empty;
     private volatile DiskState _disk;
     private volatile string _failing = "";
-    private volatile bool _isDraining, _tellsUnlinked;
+    private volatile bool _isDraining, _tellsUnlinked, _hasSlowDisk;
 
     private sealed record SiteData(string Incarnation, string SealingKey);
 
@@ -35,6 +35,8 @@ internal sealed class OwnStatus(MeshOptions options)
     public bool SetFailing(string services) => Interlocked.Exchange(ref _failing, services) != services;
 
     public void SetDisk(DiskState disk) => _disk = disk;
+
+    public void SetSlowDisk(bool isSlow) => _hasSlowDisk = isSlow;
 
     /// <summary>The status for a heartbeat.</summary>
     /// <param name="sites">All sites, as this one knows them.</param>
@@ -58,6 +60,7 @@ internal sealed class OwnStatus(MeshOptions options)
             Away = unlinked,
             Unlinked = _tellsUnlinked ? [.. unlinked.Union(peers.Where(static site => site.Disk != DiskState.Working).Select(NameOf))] : [],
             Disk = _disk,
+            HasSlowDisk = _hasSlowDisk,
             Services = _services,
             Troubles = _troubles,
             Failing = _failing,
@@ -82,6 +85,7 @@ internal sealed class OwnStatus(MeshOptions options)
         RoundTrip = TimeSpan.Zero,
         RoundTripAt = now,
         Disk = _disk,
+        HasSlowDisk = _hasSlowDisk,
         Services = _services,
         Troubles = _troubles,
         Failing = _failing,

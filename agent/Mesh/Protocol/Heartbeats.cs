@@ -104,6 +104,7 @@ internal sealed class Heartbeats(
                     Policy = PolicyOf(PeerStatus.Rules),
                     Relays = PeerStatus.Relays,
                     Disk = PeerStatus.Disk,
+                    HasSlowDisk = PeerStatus.HasSlowDisk,
                     Through = link.Through,
                     Rest = TimeSpan.FromMicroseconds(liveness.RestUs),
                     Heartbeat = TimeSpan.FromMilliseconds(AgreedMs),

@@ -133,6 +133,7 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
 
         // Nothing would tell that its disk works again, and nobody would make a link to find out.
         Disk = DiskState.Working,
+        HasSlowDisk = false,
         Services = known.Site.Told.Services.IsEmpty ? known.Status.Services : known.Site.Told.Services,
         HeardAt = known.Status.HeardAt > known.Site.Told.HeardAt ? known.Status.HeardAt : known.Site.Told.HeardAt ?? known.Status.HeardAt,
         IsOccasional = true,

@@ -55,6 +55,11 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
         }
     }
 
+    /// <summary>Whether this site's disk is slow, and that of another with a replica is not. Each earlier change costs syncs.</summary>
+    public bool IsSlowerThanAnother(ReplicantKey key, ImmutableArray<string> sites) =>
+        context.Mesh.Sites.Named(context.Site) is { HasSlowDisk: true } && Others(key, sites).Exists(site =>
+            context.Mesh.Sites.Named(site) is { HasSlowDisk: false } other && other.IsHealthyFor(key.Service));
+
     /// <summary>Holds a replica at the place that its group has reached here, without a barrier; null for an unknown group.</summary>
     public async Task<ReplicaHold?> HoldAsKnownAsync(GroupId group, ReplicantKey key, CancellationToken cancellation) =>
         protocol.Find(group) is { } known ? await known.HoldAsync(key, cancellation) : null;

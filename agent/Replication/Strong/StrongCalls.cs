@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
@@ -66,7 +67,11 @@ internal sealed class StrongCalls(
             return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent(
                 $"{_site} does not know the resource's group yet"));
         var reason = $"{_site} has no replica of the resource";
-        if (isRead)
+        if (isRead && unknown is null && !IsRelayed(exchange) && replicas.IsSlowerThanAnother(key, sites))
+        {
+            reason = $"the disk of {_site} is slow";
+        }
+        else if (isRead)
         {
             try
             {
@@ -90,6 +95,7 @@ internal sealed class StrongCalls(
         }
 
         var relayed = unknown is null ? await RelayAsync(siteClient, request with { User = user, Replicate = !isRead }, key, sites) : null;
+        if (relayed is { HasAnswer: true } && request.Question is null) DropOwnStates(exchange);
         return relayed
             ?? await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent($"{reason}, and no other site has responded"));
     }
@@ -121,7 +127,7 @@ internal sealed class StrongCalls(
     private async Task<Call?> RelayAsync(SiteClient siteClient, PlannedRequest request, ReplicantKey key, ImmutableArray<string> sites)
     {
         var exchange = request.Exchange;
-        if (exchange.Origin.Link is not null && exchange.Request.TryGet(SiteClient.ChosenField, out _)) return null;
+        if (IsRelayed(exchange)) return null;
         var action = request.Question is { } asked ? exchange.Path.Length - TargetParts.PathOf(asked.Target.Span).Length : 0;
         replicas.PrepareForOthers(request);
         if (request.Question is { Target: var target } question)
@@ -147,6 +153,17 @@ internal sealed class StrongCalls(
         }
 
         return null;
+    }
+
+    private static bool IsRelayed(Exchange exchange) =>
+        exchange.Origin.Link is not null && exchange.Request.TryGet(SiteClient.ChosenField, out _);
+
+    // The site that has responded tells the replicas' states, and knows them better.
+    private static void DropOwnStates(Exchange exchange)
+    {
+        var kept = HeaderLines.Where(exchange.ForAdmitted.Written, static name => name != "Cheops-Replicas");
+        exchange.ForAdmitted.Clear();
+        exchange.ForAdmitted.AddEncoded(kept);
     }
 
     // What the index knows is told only to a user whom the service lets read the resource.

@@ -45,7 +45,7 @@ internal sealed class SickJudge(SickHistory history, Allowances allowances)
     /// <summary>How long after the healing an alert may stay. That of failed writes ends with the first change after the return.</summary>
     public const int AlertMs = ReturnMs + 5_000;
 
-    private const int ResponseMs = 10_000, SlowResponseMs = 30_000;
+    private const int ResponseMs = 10_000, SlowResponseMs = 20_000;
 
     /// <summary>Whether it can leave an accepted change in doubt or failed, which holds up that replica until a person comes.</summary>
     public static bool MayNeedPerson(bool isDisk, Ailment ailment) => isDisk ? ailment == Ailment.Failing : ailment != Ailment.Slow;
@@ -90,7 +90,8 @@ internal sealed class SickJudge(SickHistory history, Allowances allowances)
 
     private bool IsBehindSlowDisk(Posting posting, long tookMs) => allowances.Excuse(
         Allowance.BehindSlowDisk, $"{posting.Number}",
-        tookMs <= SlowResponseMs && SpellsDuring(posting).Any(spell => spell is { IsDisk: true, Ailment: Ailment.Slow }));
+        posting.Booking == Booking.ReadFirst && AccountOf(posting).Operator == "&&" && tookMs <= SlowResponseMs
+        && SpellsDuring(posting).Any(spell => spell is { IsDisk: true, Ailment: Ailment.Slow }));
 
     // A read with ';' has other sites, so the sick site serves it too. One of && needs the group, and a restart ends any request.
     private bool NeedsNothingSick(Posting posting) => posting.Booking == Booking.ReadFirst && AccountOf(posting).Operator != "&&"

@@ -41,14 +41,15 @@ public sealed class SickJudgeTests
     }
 
     [Theory]
-    [InlineData(true, 200, 30_000, "")]
-    [InlineData(true, 200, 30_001, SickJudge.GoesOn)]
-    [InlineData(true, 504, 11_000, SickJudge.GoesOn)]
-    [InlineData(false, 200, 11_000, SickJudge.GoesOn)]
-    public void Only_a_slow_disk_excuses_a_late_success(bool isDisk, int status, int tookMs, string broken)
+    [InlineData(true, true, 200, 20_000, "")]
+    [InlineData(true, true, 200, 20_001, SickJudge.GoesOn)]
+    [InlineData(true, true, 504, 11_000, SickJudge.GoesOn)]
+    [InlineData(true, false, 200, 11_000, SickJudge.GoesOn)]
+    [InlineData(false, true, 200, 11_000, SickJudge.GoesOn)]
+    public void Only_a_slow_disk_excuses_a_late_read(bool isDisk, bool isRead, int status, int tookMs, string broken)
     {
         Sicken(isDisk, Ailment.Slow);
-        Post("B", Booking.Set, 35_000, status, tookMs);
+        Post("B", isRead ? Booking.ReadFirst : Booking.Set, 35_000, status, tookMs, "strong");
         Assert.Equal((broken, broken.Length == 0), (Broken, _allowances.Counts.ContainsKey(Allowance.BehindSlowDisk)));
     }
 

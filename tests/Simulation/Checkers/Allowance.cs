@@ -156,8 +156,8 @@ public enum Allowance
     /// <remarks>Nobody is told. A limit.</remarks>
     ListedWhileMoving,
 
-    /// <summary>A healthy site's request succeeds only after 10 to 30 s, since it waits for a site whose syncs take seconds.</summary>
-    /// <remarks>Nobody is told. A limit: a site with a slow disk decides its own clients' changes, and later ones wait.</remarks>
+    /// <summary>A read of <c>&amp;&amp;</c> whose scope names a site with a slow disk first succeeds only after 10 to 20 s.</summary>
+    /// <remarks>Nobody is told. A limit: the site finds its disk slow only by the syncs that the read has to wait for.</remarks>
     BehindSlowDisk,
 }
 

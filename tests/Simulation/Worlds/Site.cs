@@ -293,6 +293,7 @@ internal sealed partial class Site
                 Warn)
             { StreamHandler = ServeLinkAsync };
             watch.Changed += () => _mesh.SetDisk(watch.State);
+            watch.SlownessChanged += isSlow => _mesh.SetSlowDisk(isSlow);
             if (_world.Vaults is { } vaults) _mesh.SetPolicy(vaults.PolicyOf(name));
             if (_world.Tills is { } tills) _mesh.SetPolicy(tills.PolicyOf(name));
             seal.Changed = () => _mesh.SetData(incarnation, seal.PublicKey);

@@ -379,6 +379,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public void AnnounceFailing(string services) => Failing = services;
 
+        public bool HasSlowDisk { get; set; }
+
         public Grant GrantTo(string site) => site == Name ? Grant.All : Policy.GrantTo(site, isProven: true);
 
         /// <summary>What each service answers; null breaks the connection off.</summary>
@@ -500,6 +502,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 WithoutInstance = site == Name ? _parts.WithoutInstance : [],
                 Troubles = _all._sites[site].Troubles,
                 Failing = _all._sites[site].Failing,
+                HasSlowDisk = _all._sites[site].HasSlowDisk,
             }),
         ];
 

@@ -272,9 +272,26 @@ public sealed class SickServiceTests : CommandedSites
         {
             var read = await WithinAsync(15_000, "Site2", "GET", Tea);
             Assert.Equal((200, false), (PairOfSites.StatusOf(read), read.Content.Contains("red", StringComparison.Ordinal)));
+            Assert.Single(read.Head.Split("\r\n"), static line => line.StartsWith("Cheops-Replicas:", StringComparison.Ordinal));
             await CrashAsync("Site2");
             await StartAsync("Site2");
         }
+    }
+
+    [Theory]
+    [InlineData("Site2", "Site1")]
+    [InlineData("Site1 Site2", "Site3")]
+    [InlineData("Site1 Site2 Site3", "Site2")]
+    public async Task A_site_with_a_slow_disk_leaves_changes_and_strong_reads_to_a_faster_one(string slow, string expected)
+    {
+        await StockAsync("&&");
+        foreach (var site in slow.Split(' ')) Sites[site].HasSlowDisk = true;
+
+        var change = await WithinAsync(1000, "Site2", "PATCH", Tea, "{'price':4}");
+        var read = await WithinAsync(1000, "Site2", "GET", Tea);
+
+        Assert.Equal((expected, expected), (await DeciderOfAsync(change), read.Field("Cheops-Site") ?? "Site2"));
+        Assert.Contains("\"price\":4", read.Content, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -50,6 +50,26 @@ public sealed class DiskWatchTests : IDisposable
     }
 
     [Fact]
+    public void A_disk_is_slow_from_a_wait_of_a_second_until_a_quick_sync()
+    {
+        List<bool> told = [];
+        _watch.SlownessChanged += told.Add;
+        using (_writes.BeginSync()) Pass(0.75);
+        Pass(1);
+        Assert.Empty(told);
+
+        using (_writes.BeginSync()) Pass(1.5);
+        using (_writes.BeginSync()) Pass(0.5);
+        _writes.Begin().Dispose();
+        Pass(60);
+        Assert.Equal([true], told);
+
+        _writes.BeginSync().Dispose();
+        Pass(0.25);
+        Assert.Equal([true, false], told);
+    }
+
+    [Fact]
     public void Writes_that_the_cache_takes_do_not_hide_a_sync_that_hangs()
     {
         using var hanging = _writes.BeginSync();

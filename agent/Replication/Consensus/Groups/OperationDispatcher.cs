@@ -385,7 +385,7 @@ internal sealed class OperationDispatcher
         if (!run.MayBeExecuted && _group.Read(_ => state.Claim) == 0)
         {
             var unfit = _replicas.WhyUnfit(state.Key, record, site);
-            return unfit is null ? null : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, unfit);
+            return unfit is null ? null : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, $"{unfit}. Retry, or use another site");
         }
 
         if (_replicas.WhyDiverged(state.Key, record, site) is not { } reason) return null;

@@ -5,13 +5,14 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Route;
 
 /// <summary>
-/// Forwards a write that this site should not decide: it is stuck on an earlier operation of the replicant, its replica is unverified, or
-/// its service keeps failing or hangs. Decided here, the write would wait or come into doubt, and hold up later writes at every site.
+/// Forwards a write that this site should not decide: it is stuck on an earlier operation of the replicant, its replica is unverified, its
+/// service keeps failing or hangs, or its disk is slow. Decided here, the write would hold up later writes at every site.
 /// </summary>
 /// <remarks>A service that refuses connections holds up nothing, so its clients get their errors here.</remarks>
 internal sealed class BlockedSiteRouting(
@@ -19,7 +20,7 @@ internal sealed class BlockedSiteRouting(
 {
     private readonly string _site = context.Site;
 
-    public bool AppliesTo(WriteContext write) => write.NamesItem || (write.IsPlanned && IsSick(write.Request.Service));
+    public bool AppliesTo(WriteContext write) => write.NamesItem || (write.IsPlanned && (IsSick(write.Request.Service) || IsSlow));
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
@@ -33,11 +34,15 @@ internal sealed class BlockedSiteRouting(
     private bool IsSick(string service) =>
         limiters.Of(service).Failures.IsFailing || context.Mesh.Sites.Named(_site)?.Hangs(service) == true;
 
+    // A disk that takes no write at all gives its own clients errors.
+    private bool IsSlow => context.Mesh.Sites.Named(_site) is { HasSlowDisk: true, Disk: DiskState.Working };
+
     // Any other write without a replicant is for a resource that only this site has.
     private string? FindForCreate(WriteContext write) =>
-        write is { NamesSites: true, Shape: { Kind: OperationKind.Create, Resource.IsVerbatim: false } } && IsSick(write.Request.Service)
+        write is { NamesSites: true, Shape: { Kind: OperationKind.Create, Resource.IsVerbatim: false } }
+        && IsSick(write.Request.Service) is var isSick && (isSick || IsSlow)
         && write.Sites.All(site => site == _site || context.Mesh.Sites.Named(site)?.Has(PeerFeature.GivingUp) == true)
-            ? FindDecider(write, write.Sites.Contains)
+            ? FindDecider(write, write.Sites.Contains, mayBeSlow: isSick)
             : null;
 
     private string? FindForChange(WriteContext write, ReplicantRecord record)
@@ -47,23 +52,24 @@ internal sealed class BlockedSiteRouting(
         var stuck = backlog.Queue.FirstOrDefault(operation =>
             operation.IsOpenAt(_site) && (operation.StepAt(_site) == SiteStep.InDoubt || group.WhyWaiting(operation.Id) is not null));
         var isUnfit = IsSick(record.Key.Service) || backlog.IsUnverifiedAt(_site) || backlog.Queue.Any(IsTakenFromHere);
-        if (stuck is null && !(isUnfit && group.MembersLacking(PeerFeature.GivingUp) is [])) return null;
+        if (stuck is null && !((isUnfit || IsSlow) && group.MembersLacking(PeerFeature.GivingUp) is [])) return null;
 
         // A site that has the same operation left may be stuck for the same reason.
         return FindDecider(write, site => record.LocalIds.ContainsKey(site) && group.RemainingSites.Contains(site)
             && !backlog.IsUnverifiedAt(site) && !backlog.Queue.Any(operation => operation.StepAt(site) == SiteStep.InDoubt)
-            && (stuck is not { Decision: Decision.Accepted } || !stuck.IsOpenAt(site)));
+            && (stuck is not { Decision: Decision.Accepted } || !stuck.IsOpenAt(site)), mayBeSlow: isUnfit || stuck is not null);
     }
 
     private bool IsTakenFromHere(OperationView operation) =>
         operation.IsTakenOver && operation.Origin == _site && operation.IsOpenAt(_site);
 
     // This site would have to follow a write whose credential it has withheld. No write returns to a site that has handed it on.
-    private string? FindDecider(WriteContext write, Func<string, bool> mayDecide)
+    private string? FindDecider(WriteContext write, Func<string, bool> mayDecide, bool mayBeSlow)
     {
         var request = write.Request;
         var passed = Via.Hops(request.Exchange.Origin.Link?.Via ?? "").Select(Via.SiteOf).ToList();
         return context.Mesh.Sites.NearestFirst().FirstOrDefault(site => !site.IsSelf && site.IsHealthyFor(request.Service)
-            && mayDecide(site.Name) && !passed.Contains(site.Name) && !NamingSites.Withholds(request, site))?.Name;
+            && (mayBeSlow || !site.HasSlowDisk) && mayDecide(site.Name) && !passed.Contains(site.Name)
+            && !NamingSites.Withholds(request, site))?.Name;
     }
 }
