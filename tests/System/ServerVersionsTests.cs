@@ -152,13 +152,13 @@ public sealed class ServerVersionsTests : IAsyncLifetime
 
         var picky = Path.Combine(_directory, "picky");
         (await Commands.ShellAsync($"""
-            printf '%s\n' '#!/bin/sh' '! grep "account: .LINK_Site1" "$3"' >{picky}
+            printf '%s\n' '#!/bin/sh' '! grep -o "LINK_Site1_[0-9a-f]*" "$3"' >{picky}
             chmod +x {picky}
             """)).Succeeded();
         two.Settings["CHEOPS_NATS_SERVER"] = picky;
         var refused = await two.CheopsAsync("check");
         Assert.Equal(2, refused.ExitCode);
-        Assert.Matches($"refuses the configuration for invited sites .*{one.MeshAddress}", refused.Error);
+        Assert.Matches("refuses the configuration for invited sites .*LINK_Site1_", refused.Error);
         Assert.Equal(before, Files());
     }
 }
