@@ -53,7 +53,7 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
     public static FixedWorlds Sick { get; } = new("--sick 1", seed => Scenario.Of(seed, new() { Sick = true }), 0, 8, 32);
 
     public static FixedWorlds SickFleets { get; } =
-        new("--fleets 1 --sick 1", seed => Scenario.Of(seed, new() { Fleets = true, Sick = true }), 11, 0, 10);
+        new("--fleets 1 --sick 1", seed => Scenario.Of(seed, new() { Fleets = true, Sick = true }), 10, 0, 11);
 
     /// <summary>The seeds of the first tier.</summary>
     public TheoryData<int> FirstTier => Between(0, inFirstTier);

@@ -10,6 +10,7 @@ internal static class Rest
     public static bool IsIn(World world, IReadOnlyCollection<Site> sites)
     {
         if (!sites.All(site => site.Replication is not null && site.Hears(sites) && Vaults.OpenMergesAt(site) is [])) return false;
+        if (sites.Any(static site => site.Disk.SeemsFull)) return false;
         var groups = sites.SelectMany(site => site.Replication!.Groups).ToLookup(runner => runner.Founding.Id);
         return groups.All(group => RestJudge.IsAtRest([.. group.Select(ProgressOf)])) && world.Groups.AreRostersSettled;
     }

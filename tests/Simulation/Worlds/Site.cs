@@ -24,6 +24,7 @@ using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Raft;
+using Cheops.Store.Table;
 using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Twins;
 
@@ -35,6 +36,8 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// </summary>
 internal sealed partial class Site
 {
+    private const int RestartMs = 2_000;
+
     private readonly World _world;
     private readonly int _number;
     private readonly SiteDisk _disk;
@@ -83,7 +86,25 @@ internal sealed partial class Site
         _world.Tell(Name, null, "the agent starts");
         _world.Reachability.OnSite(Name, true, _world.Now);
         _agent = new Agent(this);
-        _agent.Life.Run(() => _world.Watch($"the start of {Name}", _agent.StartAsync()));
+        _agent.Life.Run(() => _world.Watch($"the start of {Name}", StartAsync(_agent)));
+    }
+
+    // An agent that has to write its table ends with that error, and systemd starts it again.
+    private async Task StartAsync(Agent agent)
+    {
+        try
+        {
+            await agent.StartAsync();
+        }
+        catch (TableException e) when (e.Error == TableError.Full && _disk.IsFull)
+        {
+            _world.Life.Run(() =>
+            {
+                _world.Tell(Name, null, $"the agent cannot start: {e.Message}");
+                Crash();
+                _world.Later(RestartMs, Start);
+            });
+        }
     }
 
     /// <summary>Replaces its sealing key, if its agent runs and its disk has room.</summary>

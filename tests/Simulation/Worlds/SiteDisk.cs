@@ -99,6 +99,9 @@ internal sealed class SiteDisk(World world, Random chance, DiskCondition conditi
 
     public bool IsFull => _isFull;
 
+    /// <summary>Whether the agent takes the disk for full, as it does for some seconds after there is room.</summary>
+    public bool SeemsFull => _watch?.State == DiskState.Full;
+
     /// <summary>The sealing keys of one start. They outlive every loss, as with a backup after each renewal.</summary>
     public CredentialSeal OpenKeys(KeyHistory first)
     {
