@@ -38,6 +38,7 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
     private bool _isStalled;
     private bool _wasWaiting;
     private bool _isSlow;
+    private bool _hasStoreFailed;
 
     /// <summary>Begins to watch.</summary>
     public DiskWatch(DiskWrites writes, TimeProvider time)
@@ -93,15 +94,20 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
         if (_isSlow ? hasSyncedQuickly : _waited >= SlowTime) SlownessChanged?.Invoke(_isSlow = !_isSlow);
         var isWaiting = _isStalled || _waited >= Tick;
         if (isWaiting || _wasWaiting) Waiting?.Invoke(_wasWaiting = isWaiting);
-        var (state, stall) = (Judge(passed), _isStalled ? _stall : null);
-        if (!_isStalled && _stall.IsCancellationRequested) _stall = new();
+        var hadStoreFailed = _hasStoreFailed;
+        var state = Judge(passed);
+
+        // What waits for a store that has just failed would wait for ever. Later writes get that store's error at once.
+        var endsWaits = _isStalled || _hasStoreFailed != hadStoreFailed;
+        var stall = endsWaits ? _stall : null;
+        if (!_isStalled && (endsWaits || _stall.IsCancellationRequested)) _stall = new();
         if (state != _state)
         {
             _state = state;
             Changed?.Invoke();
         }
 
-        if (!isQuiet || state is DiskState.Full or DiskState.Stalled)
+        if (!isQuiet || endsWaits || state is DiskState.Full or DiskState.Stalled)
         {
             // Whoever is woken goes on in this thread, and may block.
             TickLater();
@@ -126,8 +132,10 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
 
     private DiskState Judge(TimeSpan passed)
     {
-        var worst = _writes.HasLastSyncFailed ? DiskState.Failed : DiskState.Working;
+        var worst = DiskState.Working;
         foreach (var store in _stores) worst = (DiskState)Math.Max((int)worst, (int)store());
+        _hasStoreFailed |= worst == DiskState.Failed;
+        if (_writes.HasLastSyncFailed) worst = DiskState.Failed;
         if (worst == DiskState.Full) _roomLeftToProve = RoomTime;
         else if (_roomLeftToProve > TimeSpan.Zero) _roomLeftToProve -= passed;
         return worst == DiskState.Failed ? worst

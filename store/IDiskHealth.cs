@@ -12,6 +12,7 @@ public interface IDiskHealth
     DiskState State { get; }
 
     /// <summary>Cancelled when the disk stalls, or at once if it is stalled. It ends a wait that would last as long.</summary>
+    /// <remarks>It is also cancelled at the moment when a store fails for good.</remarks>
     CancellationToken Stalled => default;
 
     /// <summary>Raised after each change of <see cref="State"/>, with no lock held. A handler must not block.</summary>

@@ -10,6 +10,7 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -221,6 +222,8 @@ internal sealed class WriteResponder(
         GroupException group => ReplicationProblems.NotReplicated(group, write.LastOperationId) with { Detail = Describe(group, write) },
         OperationCanceledException when context.Disk.Stalled.IsCancellationRequested =>
             ReplicationProblems.StalledDuring(_site, write.LastOperationId),
+        OperationCanceledException when context.Disk.State == DiskState.Failed => ReplicationProblems.Undecided(
+            write.LastOperationId, $"the disk of {_site} has failed. The other sites may still execute the change", 504),
         OperationCanceledException =>
             ReplicationProblems.Undecided(write.LastOperationId, $"the change was not decided within {write.WaitMs / 1000} s", 504),
         IOException disk when DiskErrors.IsOfDisk(disk) => Problems.OfDisk(disk),

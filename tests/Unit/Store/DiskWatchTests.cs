@@ -133,6 +133,21 @@ public sealed class DiskWatchTests : IDisposable
         Assert.Equal(ofStore, _watch.State);
     }
 
+    [Theory]
+    [InlineData(DiskState.Working, false)]
+    [InlineData(DiskState.Failed, true)]
+    public void A_store_that_fails_ends_the_waits_of_that_moment(DiskState ofStore, bool isEnded)
+    {
+        var before = _watch.Stalled;
+        _watch.Add(() => ofStore);
+        _writes.BeginSync().Fail();
+        Pass(0.25);
+        var after = _watch.Stalled;
+        _writes.BeginSync().Fail();
+        Pass(60);
+        Assert.Equal((isEnded, false), (before.IsCancellationRequested, after.IsCancellationRequested));
+    }
+
     [Fact]
     public void Nothing_is_looked_at_while_nothing_is_written()
     {
