@@ -91,9 +91,7 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
         var isQuiet = now == _seen && now.Oldest == 0;
         var hasSyncedQuickly = _writes.NewestSynced > _seen.Begun;
         JudgeWrites(now, passed);
-        if (_isSlow ? hasSyncedQuickly : _waited >= SlowTime) SlownessChanged?.Invoke(_isSlow = !_isSlow);
-        var isWaiting = _isStalled || _waited >= Tick;
-        if (isWaiting || _wasWaiting) Waiting?.Invoke(_wasWaiting = isWaiting);
+        TellDelays(hasSyncedQuickly);
         var hadStoreFailed = _hasStoreFailed;
         var state = Judge(passed);
 
@@ -117,6 +115,13 @@ public sealed class DiskWatch : IDiskHealth, IDisposable
 
         Interlocked.Exchange(ref _isTicking, 0);
         if (_writes.Now != now) Wake();
+    }
+
+    private void TellDelays(bool hasSyncedQuickly)
+    {
+        if (_isSlow ? hasSyncedQuickly : _waited >= SlowTime) SlownessChanged?.Invoke(_isSlow = !_isSlow);
+        var isWaiting = _isStalled || _waited >= Tick;
+        if (isWaiting || _wasWaiting) Waiting?.Invoke(_wasWaiting = isWaiting);
     }
 
     private void JudgeWrites((long Begun, long Oldest, long Syncs) now, TimeSpan passed)
