@@ -129,6 +129,17 @@ public sealed class HangingServiceTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_write_that_was_sent_has_its_time_although_the_hang_becomes_known()
+    {
+        _sites["Site1"].FailOverAfter = TimeSpan.FromSeconds(10);
+        Serves("Site1", afterMs: 8_000);
+        var asking = Begin("PUT");
+        await _sites.PassAsync(4_000);
+        Tell("Site1");
+        Assert.Equal("Site1", (await _sites.WithTimeAsync(asking)).Body);
+    }
+
+    [Fact]
     public async Task A_response_that_has_begun_is_never_cut()
     {
         _sites["Site1"].FailOverAfter = TimeSpan.FromSeconds(1);

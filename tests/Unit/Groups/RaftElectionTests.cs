@@ -151,6 +151,21 @@ public sealed class RaftElectionTests : IAsyncLifetime
         }
     }
 
+    [Fact]
+    public async Task A_member_whose_election_time_runs_out_does_not_disturb_a_hand_over()
+    {
+        for (var afterMs = 800; afterMs <= 2_400; afterMs += 40)
+        {
+            await using var cluster = new SimulatedCluster(afterMs) { Options = new GroupOptions(), SyncsByItself = false };
+            var (group, sent) = await LedByAAsync(cluster, syncMs: 60);
+            cluster.Network.Drops = static (from, to, frame) => (from, to, frame.Kind) is ("A", "B", GroupFrameKind.Append);
+            await cluster.PassAsync(TimeSpan.FromMilliseconds(afterMs));
+            await cluster.RunAsync(group.LeadAsync("C").AsTask());
+            await cluster.PassAsync(TimeSpan.FromSeconds(3));
+            Assert.Equal((afterMs, "C"), (afterMs, Candidates(sent)));
+        }
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(100)]

@@ -400,7 +400,7 @@ public sealed class SickServiceTests : CommandedSites
         {
             Sites[name].Services["shop"] = async asked =>
             {
-                if (asked.Content.Contains("red", StringComparison.Ordinal)) await Task.Delay(TimeSpan.FromSeconds(9), Sites.Time);
+                if (asked.Content.Contains("red", StringComparison.Ordinal)) await Task.Delay(TimeSpan.FromSeconds(14), Sites.Time);
                 return await _shops[name].AnswerAsync(asked);
             };
         }
@@ -412,6 +412,9 @@ public sealed class SickServiceTests : CommandedSites
 
         await QuietAsync();
         Assert.Equal([4, 4, 4], Names.Select(site => WritesAt(site, "PATCH")));
+        var id = (await slow).Field("Cheops-Operation");
+        Assert.Empty(Sites["Site2"].Warnings.Where(line => line.Contains($"Site2 decides operation {id}", StringComparison.Ordinal)));
+        Assert.Contains(Sites["Site1"].Warnings, line => line.Contains($"decides operation {id}", StringComparison.Ordinal));
     }
 
     [Fact]
