@@ -30,6 +30,9 @@ internal sealed class MemoryLinkConditions
     /// <summary>The same for the bulk lane alone.</summary>
     public bool IsBulkCut { get; set; }
 
+    /// <summary>How many bytes the bulk lane was given.</summary>
+    public long BulkBytes { get; set; }
+
     /// <summary>Whether it is known that nobody is there ("no responders").</summary>
     public bool IsGone { get; set; }
 }
@@ -81,6 +84,7 @@ internal sealed class MemoryLinks(TimeProvider time, Random chance)
         {
             Interlocked.Increment(ref links._messages);
             var way = links.Way(self, peer);
+            if (lane == LinkLane.Bulk) way.BulkBytes += message.Length;
             if (way.IsGone || !links._ends.TryGetValue((peer, self), out var there) || there._receive is null)
             {
                 if (token != 0) links.Schedule(links.Now + TimeSpan.TicksPerMillisecond, () => _undeliverable?.Invoke(token));

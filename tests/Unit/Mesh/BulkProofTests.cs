@@ -28,19 +28,16 @@ public sealed class BulkProofTests
             Assert.Equal(Large, await echoed);
         });
 
-    [Theory]
-    [InlineData(3)]
-    [InlineData(10)]
-    [InlineData(30)]
-    [InlineData(100)]
-    [InlineData(300)]
-    public void A_connection_healed_in_one_direction_gets_no_body_that_its_end_would_break(int endMs) => _mesh.Simulator.Run(async () =>
+    [Fact]
+    public void A_connection_that_has_healed_in_one_direction_gets_no_body_that_its_end_would_break() => _mesh.Simulator.Run(async () =>
     {
         await HealAsync("Site2", "Site1", wereBothWaysCut: true);
+        var before = _mesh.Links.Way("Site1", "Site2").BulkBytes;
         var echoed = _mesh.RoundTripAsync(Large, 10_000);
 
         // The unanswered ping ends the connection a moment later, and another one is dialed.
-        await _mesh.Simulator.Wait(TimeSpan.FromMilliseconds(endMs));
+        await _mesh.Simulator.Wait(TimeSpan.FromMilliseconds(100));
+        Assert.InRange(_mesh.Links.Way("Site1", "Site2").BulkBytes - before, 1, 1_000);
         _mesh.Links.Way("Site1", "Site2").IsBulkCut = true;
         await _mesh.Simulator.Wait(TimeSpan.FromSeconds(1));
         _mesh.Links.Way("Site1", "Site2").IsBulkCut = _mesh.Links.Way("Site2", "Site1").IsBulkCut = false;

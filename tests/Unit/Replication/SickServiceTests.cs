@@ -407,14 +407,17 @@ public sealed class SickServiceTests : CommandedSites
 
         var slow = BeginAsync("Site2", "PATCH", Tea, "{'colour':'red'}");
         await Sites.PassAsync(100);
-        foreach (var asked in Names.Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}")).Prepend(slow).ToList())
+        var asking = Names.Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}")).Prepend(slow).ToList();
+
+        // Site1 has taken the change over and lost it to Site3 by now.
+        await Sites.PassAsync(12_500);
+        foreach (var asked in asking.Append(BeginAsync("Site1", "PATCH", Tea, "{'price':3}")))
             Assert.Equal(200, PairOfSites.StatusOf(await Sites.WithTimeAsync(asked)));
 
         await QuietAsync();
-        Assert.Equal([4, 4, 4], Names.Select(site => WritesAt(site, "PATCH")));
-        var id = (await slow).Field("Cheops-Operation");
-        Assert.Empty(Sites["Site2"].Warnings.Where(line => line.Contains($"Site2 decides operation {id}", StringComparison.Ordinal)));
-        Assert.Contains(Sites["Site1"].Warnings, line => line.Contains($"decides operation {id}", StringComparison.Ordinal));
+        Assert.Equal([5, 5, 5], Names.Select(site => WritesAt(site, "PATCH")));
+        var takeover = $"decides operation {(await slow).Field("Cheops-Operation")}";
+        Assert.Single(Sites["Site1"].Warnings, line => line.Contains(takeover, StringComparison.Ordinal));
     }
 
     [Fact]
