@@ -400,7 +400,7 @@ public sealed class SickServiceTests : CommandedSites
         {
             Sites[name].Services["shop"] = async asked =>
             {
-                if (asked.Content.Contains("red", StringComparison.Ordinal)) await Task.Delay(TimeSpan.FromSeconds(14), Sites.Time);
+                if (asked.Content.Contains("red", StringComparison.Ordinal)) await Task.Delay(TimeSpan.FromSeconds(9), Sites.Time);
                 return await _shops[name].AnswerAsync(asked);
             };
         }
@@ -410,14 +410,14 @@ public sealed class SickServiceTests : CommandedSites
         var asking = Names.Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}")).Prepend(slow).ToList();
 
         // Site1 has taken the change over and lost it to Site3 by now.
-        await Sites.PassAsync(12_500);
-        foreach (var asked in asking.Append(BeginAsync("Site1", "PATCH", Tea, "{'price':3}")))
+        await Sites.PassAsync(12_000);
+        foreach (var asked in asking.Concat([.. Names.Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}"))]))
             Assert.Equal(200, PairOfSites.StatusOf(await Sites.WithTimeAsync(asked)));
 
         await QuietAsync();
-        Assert.Equal([5, 5, 5], Names.Select(site => WritesAt(site, "PATCH")));
-        var takeover = $"decides operation {(await slow).Field("Cheops-Operation")}";
-        Assert.Single(Sites["Site1"].Warnings, line => line.Contains(takeover, StringComparison.Ordinal));
+        Assert.Equal([7, 7, 7], Names.Select(site => WritesAt(site, "PATCH")));
+        Assert.DoesNotContain(
+            Names.SelectMany(site => Sites[site].Warnings), static line => line.StartsWith("Site3 is down or", StringComparison.Ordinal));
     }
 
     [Fact]
