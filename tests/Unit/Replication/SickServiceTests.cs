@@ -396,6 +396,7 @@ public sealed class SickServiceTests : CommandedSites
     public async Task A_change_that_is_slow_at_every_site_is_not_passed_around_for_ever()
     {
         await StockAsync("&");
+        await WithinAsync(1000, "Site1", "POST", "/v1/shelves", "{'id':'old'}");
         foreach (var name in Names)
         {
             Sites[name].Services["shop"] = async asked =>
@@ -409,8 +410,9 @@ public sealed class SickServiceTests : CommandedSites
         await Sites.PassAsync(100);
         var asking = Names.Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}")).Prepend(slow).ToList();
 
-        // Site1 has taken the change over and lost it to Site3 by now.
+        // Site1 has taken the change over and lost it to Site3 by now. The deletion waits at Site1 for that change.
         await Sites.PassAsync(12_000);
+        _ = BeginAsync("Site1", "DELETE", "/v1/shelves/old");
         foreach (var asked in asking.Concat([.. Names.Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}"))]))
             Assert.Equal(200, PairOfSites.StatusOf(await Sites.WithTimeAsync(asked)));
 
