@@ -194,8 +194,11 @@ public sealed record SiteStatus
     /// <summary>Whether a service is among <see cref="Failing"/>.</summary>
     public bool IsFailing(string service) => Failing.Length > 0 && Failing.Split(',').Contains(service);
 
+    /// <summary>Whether a service is known not to respond there, or to keep failing.</summary>
+    public bool IsSick(string service) => Troubles.ContainsKey(service) || IsFailing(service);
+
     /// <summary>Whether nothing is known that would keep it from executing a change of a service now.</summary>
-    public bool IsHealthyFor(string service) => IsUpAndWritable && !Troubles.ContainsKey(service) && !IsFailing(service);
+    public bool IsHealthyFor(string service) => IsUpAndWritable && !IsSick(service);
 
     /// <summary>Whether its entry in the catalog has its services, which a new entry lacks.</summary>
     public bool HasToldServices { get; init; }

@@ -42,12 +42,17 @@ internal static class Nearness
             .NearestFirst().Select(site => site.Name);
     }
 
-    /// <summary>The nearest of some sites.</summary>
-    public static string Nearest(this ImmutableArray<SiteStatus> known, IEnumerable<string> names) => known.NearestFirst(names).First();
+    /// <summary>The nearest of some sites whose service is not known to be sick; the nearest if there is none.</summary>
+    public static string Nearest(this ImmutableArray<SiteStatus> known, IEnumerable<string> names, string service) =>
+        known.WorkingServiceFirst(names, service).First();
 
-    /// <summary>The nearest of some sites that can record a change; the nearest if none can.</summary>
-    public static string NearestWritable(this ImmutableArray<SiteStatus> known, IEnumerable<string> names) =>
-        known.NearestFirst(names).OrderBy(name => known.Named(name)?.IsUpAndWritable != true).First();
+    /// <summary>The same among the sites that can record a change, if there are any.</summary>
+    public static string NearestWritable(this ImmutableArray<SiteStatus> known, IEnumerable<string> names, string service) =>
+        known.WorkingServiceFirst(names, service).OrderBy(name => known.Named(name)?.IsUpAndWritable != true).First();
+
+    private static IEnumerable<string> WorkingServiceFirst(
+        this ImmutableArray<SiteStatus> known, IEnumerable<string> names, string service) =>
+        known.NearestFirst(names).OrderBy(name => known.Named(name) is not { } site || !IsThere(site) || site.IsSick(service));
 
     /// <summary>The sites whose disks are not known to be sick.</summary>
     public static IEnumerable<SiteStatus> WithWorkingDisk(this ImmutableArray<SiteStatus> known) =>

@@ -89,7 +89,8 @@ public sealed class Planner
         table.LacksInstance(request.Service) && !request.IsHandedOn && (replicant is null || request.IsRead)
             ? OfferingSites.Plan(request.Service, request.IsRead, table)
         : replicant is null ? _here
-        : PlanReplicant(replicant, request.IsRead, table);
+        : request.IsRead ? PlanRead(replicant, request.Service, table)
+        : PlanChange(replicant);
 
     // What a service does for such a request is each site's own business.
     private PlanResult PlanFleet(FleetLocation fleet, in PlanRequest request, Replicant? replicant, SiteTable table) =>
@@ -106,7 +107,7 @@ public sealed class Planner
         if (PlanOnly(plan!, request, replicant) is { } only) return only;
 
         // Its policy refuses a change by any other scope than the fleet's.
-        if (replicant is { Operator: ReplicationOperator.Fleet } && !request.IsRead) return PlanReplicant(replicant, isRead: false, table);
+        if (replicant is { Operator: ReplicationOperator.Fleet } && !request.IsRead) return PlanChange(replicant);
         if (!Concerns(replicant, plan!, request)) replicant = null;
         var unfit = replicant is not null ? PlanOperators.WhyWeaker(plan!, replicant)
             : request.IsRead ? null
@@ -114,9 +115,9 @@ public sealed class Planner
         if (unfit is not null) return new PlanResult(null, unfit, evaluation.Notes) { Asked = plan };
         if (replicant is null) return new PlanResult(plan, null, evaluation.Notes) { Asked = plan };
         if (request.EnsuresContainer && plan is AllPlan or SpreadPlan && Composition.SitesOf(plan).All(replicant.Sites.Contains))
-            return PlanReplicant(replicant, isRead: false, table, plan);
+            return PlanChange(replicant, plan);
         var mayNameMore = (scope.HasEach && location.HasEach) || scope.ModeOf(request.Service) == ScopeMode.Deep;
-        return PlanReplicantAsScoped(replicant, plan!, request.IsRead, table, mayNameMore);
+        return PlanReplicantAsScoped(replicant, plan!, request, table, mayNameMore);
     }
 
     private static PlanResult? PlanOnly(Plan plan, in PlanRequest request, Replicant? replicant)
@@ -171,28 +172,26 @@ public sealed class Planner
         return null;
     }
 
-    // A change goes to all replicas; a read to the one here, else to the nearest.
-    private PlanResult PlanReplicant(Replicant replicant, bool isRead, SiteTable table, Plan? asked = null)
+    private PlanResult PlanChange(Replicant replicant, Plan? asked = null)
     {
-        if (isRead)
-            return new PlanResult(new SitePlan(NearestOf(replicant, table), replicant.Sites.Contains(Site)), null,
-                [])
-            { Replicant = replicant, Asked = asked };
         var replicas = ImmutableArray.CreateRange(replicant.Sites, Plan (site) => new SitePlan(site, site == Site));
         return new PlanResult(new AllPlan(replicant.Operator, replicas, replicant), null, []) { Replicant = replicant, Asked = asked };
     }
 
-    private string NearestOf(Replicant replicant, SiteTable table) =>
-        replicant.Sites.Contains(Site) ? Site : table.Sites.Nearest(replicant.Sites);
+    private PlanResult PlanRead(Replicant replicant, string service, SiteTable table, Plan? asked = null)
+    {
+        var site = replicant.Sites.Contains(Site) ? Site : table.Sites.Nearest(replicant.Sites, service);
+        return new PlanResult(new SitePlan(site, site == Site), null, []) { Replicant = replicant, Asked = asked };
+    }
 
     // A read may name a site; a change must name all of them, since none of them may be left behind.
-    private PlanResult PlanReplicantAsScoped(Replicant replicant, Plan plan, bool isRead, SiteTable table, bool mayNameMore)
+    private PlanResult PlanReplicantAsScoped(Replicant replicant, Plan plan, in PlanRequest request, SiteTable table, bool mayNameMore)
     {
-        if (isRead)
+        if (request.IsRead)
             return plan is AllPlan
-                ? PlanReplicant(replicant, isRead, table, plan)
+                ? PlanRead(replicant, request.Service, table, plan)
                 : new PlanResult(plan, null, []) { Replicant = replicant, Asked = plan };
-        if (Composition.Means(plan, replicant.Sites, mayNameMore)) return PlanReplicant(replicant, isRead, table, plan);
+        if (Composition.Means(plan, replicant.Sites, mayNameMore)) return PlanChange(replicant, plan);
         var refusal = new PlanRefusal(
             PlanRefusalKind.OtherSites,
             $"{replicant.MetaId} is replicated at {string.Join($" {ScopePrinter.PrintOperator(replicant.Operator)} ", replicant.Sites)}, "

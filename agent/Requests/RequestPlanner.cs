@@ -126,7 +126,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
             {
                 Plan = isJoined
                     ? new SpreadPlan(all.Replicas)
-                    : ReplicaSites.ForReading(all, planner.Site, mesh.Sites, mayNameReplicant ? planner.SitesInstead(service, path) : []),
+                    : ReplicaSites.ForReading(
+                        all, service, planner.Site, mesh.Sites, mayNameReplicant ? planner.SitesInstead(service, path) : []),
             };
         }
 

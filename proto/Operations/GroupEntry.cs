@@ -230,7 +230,7 @@ public sealed record OutcomeEntry(OperationId Id, string Site, Decision Decision
     private protected override byte Tag => 2;
 
     /// <inheritdoc/>
-    public override byte Needs => Answer.Effect is null ? NeededFor(Answer) : Effects;
+    public override byte Needs => Decision == Decision.GivenUp ? Doubts : Answer.Effect is null ? NeededFor(Answer) : Effects;
 
     /// <inheritdoc/>
     public override GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) =>
@@ -257,7 +257,7 @@ public sealed record OutcomeEntry(OperationId Id, string Site, Decision Decision
     }
 
     private protected override bool IsValid =>
-        Site.Length > 0 && Decision is (Decision.Accepted or Decision.Refused or Decision.NotExecuted) && Claim >= 0;
+        Site.Length > 0 && Decision is (Decision.Accepted or Decision.Refused or Decision.NotExecuted or Decision.GivenUp) && Claim >= 0;
 }
 
 /// <summary>What became of an operation at a following site.</summary>

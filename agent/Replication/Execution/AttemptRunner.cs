@@ -73,7 +73,7 @@ internal sealed class AttemptRunner(
         try
         {
             if (job.Operation.IsRepair()) return await variants.RunAsync(attempt, repairer.RunAsync);
-            if (job.Decides && WhyUnexpected(job) is { } unexpected) return new(unexpected);
+            if (job.Decides && (WhyUnexpected(job) ?? WhyOnlyOriginDecides(job)) is { } unexpected) return new(unexpected);
             var result = job.Operation.IsDoneAt(context.Site) ? new(await DoneBeforeAsync(attempt))
                 : VerbatimRunner.Handles(job.Operation) ? await verbatim.RunAsync(attempt)
                 : await variants.RunAsync(attempt, job.Decides ? DecideAsync : one => readiness.FollowUntilReadyAsync(one, FollowAsync));
@@ -117,6 +117,14 @@ internal sealed class AttemptRunner(
 
         static ExecutionOutcome NotExecuted(int status, string reason) => ExecutionOutcome.Without(OutcomeKind.NotExecuted, status, reason);
     }
+
+    // This service's verdict on the origin's revision would be chance. Under '&&' the expected version has settled that.
+    private ExecutionOutcome? WhyOnlyOriginDecides(ExecutionJob job) =>
+        job is { MayGiveUp: true, View.IsTakenOver: true, Operation: { Operator: not Operation.Strong } operation }
+        && context.HasSiteCondition(operation)
+            ? ExecutionOutcome.Without(
+                job.MayBeExecuted ? OutcomeKind.InDoubt : OutcomeKind.GivenUp, 503, $"only {operation.Origin} can evaluate its condition")
+            : null;
 
     // The effect of such a request was there before it. So after a lost response no read shows that its client, and no other, has won.
     private bool IsLikelyRefused(ExecutionJob job) => job is { Decides: true, Operation: { Operator: Operation.Strong } operation }

@@ -232,7 +232,7 @@ internal sealed class OperationExecutor
     private static string WordFor(OutcomeKind kind) => kind switch
     {
         OutcomeKind.Done => "applied",
-        OutcomeKind.Absent => "skipped",
+        OutcomeKind.Absent or OutcomeKind.GivenUp => "skipped",
         OutcomeKind.InDoubt => "in-doubt",
         _ => "failed",
     };

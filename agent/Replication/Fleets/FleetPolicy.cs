@@ -56,6 +56,7 @@ internal sealed class FleetPolicy(
         .Without<AwaitNeedsOfItem>(FollowersReport)
         .Without<AwaitNeedsOfOthers>(FollowersReport)
         .Without<OpenGroup>(NoGroup)
+        .Without<RefuseOtherSitesCondition>(AuthorAlone)
         .Before<WarnOfBindings>(new WarnOfUnsharedScope())
         .Without<WarnOfBindings>("no follower gets the scope, and WarnOfUnsharedScope says so")
         .Without<RefuseUnfitRevision>(NoRequestTravels)

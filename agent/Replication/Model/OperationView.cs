@@ -96,6 +96,9 @@ public sealed record OperationView
     /// <summary>Whether it has made way for a later change. It counts as failed at each site that may have executed it.</summary>
     public bool IsGivenUp => Decision == Proto.Operations.Decision.GivenUp;
 
+    /// <summary>The site that may have executed an operation that is in doubt or was given up.</summary>
+    public string DoubtedSite => IsTakenOver && StepAt(Decider) == SiteStep.Skipped ? Origin : Decider;
+
     /// <summary>Whether it is undecided, and in doubt at its deciding site.</summary>
     public bool IsUndecidable => Decision is null && StepAt(Decider) == SiteStep.InDoubt;
 

@@ -140,6 +140,17 @@ internal static class ReplicationProblems
         Members = [("operation", operation.ToString())],
     };
 
+    public static Problem OtherSitesCondition(string issuer, string other) => new()
+    {
+        Kind = "not-executed",
+        Title = "No site executed the operation",
+        Status = 503,
+        Detail = $"only {issuer} can evaluate the request's revision or condition, and it cannot execute changes of this resource now. "
+            + $"Read and write at {other}, or run 'cheops status' at {issuer}",
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+    };
+
     public static Problem NoReplicaHere(string detail) => new()
     {
         Kind = "no-replica-here",

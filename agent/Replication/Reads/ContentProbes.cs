@@ -24,7 +24,7 @@ internal sealed class ContentProbes(VerbatimParts parts, SiteBoundValues siteBou
         if (!sites.Contains(self))
         {
             // The site that will get the writes judges. An earlier release would take the read of an item for an apply.
-            var site = parts.Context.Mesh.Sites.Nearest(sites);
+            var site = parts.Context.Mesh.Sites.Nearest(sites, request.Service);
             await oneSite.RunAsync(request with { Replicate = kind is null or { IsVerbatim: true } }, new SitePlan(site, IsLocal: false));
             return;
         }

@@ -42,8 +42,8 @@ internal static class ReplicationLog
             + "and gets the current ones. If a user has set an earlier value again there, repeat that change",
         BodyLost e => $"{Name(e.Operation)} cannot be executed at {site}: {e.Reason}. {See(e.Operation)}",
         PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot assign a requested value, such as an address, and chooses its own",
-        OperationGivenUp e => $"{Name(e.Operation)} was in doubt at {e.Operation.Decider}, and is given up for a later change. "
-            + $"The replica there is unverified. {See(e.Operation)}",
+        OperationGivenUp e => $"{Name(e.Operation)} was in doubt at {e.Operation.DoubtedSite}, and is given up. "
+            + $"The replica there may be unverified. {See(e.Operation)}",
         DeciderReplaced e => $"{e.Silent} is down or does not respond, so {e.Decider} decides operation {e.Operation}",
         SealingKeyUnknown e =>
             $"{e.Site} has never announced its key for sealing credentials. "

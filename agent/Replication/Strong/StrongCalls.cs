@@ -7,6 +7,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
@@ -67,7 +68,7 @@ internal sealed class StrongCalls(
             return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent(
                 $"{_site} does not know the resource's group yet"));
         var reason = $"{_site} has no replica of the resource";
-        if (isRead && unknown is null && !IsRelayed(exchange) && replicas.IsSlowerThanAnother(key, sites))
+        if (isRead && unknown is null && MayLeaveSlowDisk(request) && replicas.IsSlowerThanAnother(key, sites))
         {
             reason = $"the disk of {_site} is slow";
         }
@@ -154,6 +155,10 @@ internal sealed class StrongCalls(
 
         return null;
     }
+
+    // A change that names a revision stays at a slow site, so the revision must be that site's.
+    private static bool MayLeaveSlowDisk(in PlannedRequest request) =>
+        !IsRelayed(request.Exchange) && request.Profile.Paths.Match(request.Exchange.ResourcePath).Resource?.HasRevisions() != true;
 
     private static bool IsRelayed(Exchange exchange) =>
         exchange.Origin.Link is not null && exchange.Request.TryGet(SiteClient.ChosenField, out _);

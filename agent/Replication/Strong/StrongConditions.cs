@@ -61,7 +61,7 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
         var untagged = replacesTag
             ? operation with { Headers = HeaderLines.Where(operation.Headers.Span, name => !IsIfMatch(name)) }
             : operation;
-        if (isReplicant && MayNameRevision(untagged))
+        if (isReplicant && context.MayNameRevision(untagged))
         {
             var ofRevision = await VersionOfRevisionAsync(write, untagged);
             needsOrigin |= ofRevision.Length == 0 || (replacesTag && ofRevision != version);
@@ -103,10 +103,6 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
 
         return null;
     }
-
-    private bool MayNameRevision(DecodedOperation operation) => operation.NamedRevision() is not null
-        || (context.ResourceOf(operation) is { Traits.HasVersionInBody: true }
-            && (!operation.BodyHash.IsEmpty || context.RulesOf(operation).Writes.VersionIn(operation.Body.Span).Length > 0));
 
     // Empty unless the revision is the replica's. No barrier is needed: a version that is outdated already is refused in the log.
     private async Task<string> VersionOfRevisionAsync(WriteContext write, DecodedOperation operation)

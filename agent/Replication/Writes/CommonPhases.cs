@@ -100,6 +100,7 @@ internal static class CommonPhases
             steps.BringNeeds,
             steps.LookUpNeeds,
             steps.OpenGroup,
+            steps.RefuseOtherSitesCondition,
             steps.ApplyOperatorRules,
             steps.WarnOfAmounts,
             steps.WarnOfBindings,

@@ -200,7 +200,7 @@ internal sealed class WriteResponder(
         return operation.Decision switch
         {
             null or Decision.GivenUp =>
-                ReplicationProblems.Undecided(id, $"the change may have been executed at {operation.Decider}{because}", 502),
+                ReplicationProblems.Undecided(id, $"the change may have been executed at {operation.DoubtedSite}{because}", 502),
             _ when isNowhere && operation.LacksOriginsReport => ReplicationProblems.RefusedWithoutOrigin(id, operation.Origin),
             Decision.NotExecuted when isNowhere && result is { Status: 403 } => CallProblems.NotAllowed(result.Excerpt),
             Decision.NotExecuted when isNowhere => ReplicationProblems.NotExecuted(id, result ?? new ServiceResult(0, "", "")),

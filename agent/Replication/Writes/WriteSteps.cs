@@ -109,6 +109,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RefuseUnfitRevision RefuseUnfitRevision { get; } = new();
 
+    public RefuseOtherSitesCondition RefuseOtherSitesCondition => new(Context);
+
     public ChooseOptimism ChooseOptimism => new(Context, Index, Instance);
 
     public AwaitNeedsOfItem AwaitNeedsOfItem { get; } = new();

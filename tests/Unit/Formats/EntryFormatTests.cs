@@ -82,6 +82,11 @@ public sealed class EntryFormatTests
     }
 
     [Fact]
+    public void An_outcome_that_gives_a_change_up_needs_version_13() => Pin(
+        new OutcomeEntry(Seven, "Site1", Decision.GivenUp, "", Created, 9),
+        [13, 2, 0, .. Id(7), .. Text("Site1"), 5, .. CreatedBytes, .. Text(""), .. Text(""), .. Long(9), .. Text("")]);
+
+    [Fact]
     public void What_a_following_site_reports_has_the_sameness_from_version_2_on()
     {
         var one = new AppliedEntry(Seven, "Site2", SiteResult.InDoubt, Created);

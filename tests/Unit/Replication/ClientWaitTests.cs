@@ -58,7 +58,10 @@ public sealed class ClientWaitTests : IAsyncLifetime
             return answer;
         };
         Assert.Contains(" 504 ", (await CreateAsync("late")).Answer.FirstLine, StringComparison.Ordinal);
-        Assert.Equal("Site1=applied; Site2=applied", (await CreateAsync("passes")).Answer.Field("Cheops-Replicas"));
+
+        // Site1's service counts as failing after so long a wait, so Site2 decides.
+        var (passing, _) = await CreateAsync("passes");
+        Assert.Equal((201, "Site2"), (PairOfSites.StatusOf(passing), passing.Field("Cheops-Site")));
         await _sites.PassAsync(30_000);
         Assert.Equal(["POST pods/first", "POST pods/passes"], _clusters["Site2"].TakeWrites());
 

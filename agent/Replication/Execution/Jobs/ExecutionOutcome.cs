@@ -22,6 +22,9 @@ internal enum OutcomeKind
 
     /// <summary>This site has no replica, or the replicant was deleted since. The operation is left out.</summary>
     Absent,
+
+    /// <summary>This site has not executed it, and cannot tell whether the site that it replaces would have.</summary>
+    GivenUp,
 }
 
 /// <summary>The result of executing an operation at this site.</summary>
@@ -46,6 +49,7 @@ internal sealed record ExecutionOutcome(OutcomeKind Kind, ServiceResult Result, 
         OutcomeKind.Done => Proto.Operations.Decision.Accepted,
         OutcomeKind.Refused => Proto.Operations.Decision.Refused,
         OutcomeKind.NotExecuted or OutcomeKind.Absent => Proto.Operations.Decision.NotExecuted,
+        OutcomeKind.GivenUp => Proto.Operations.Decision.GivenUp,
         _ => null,
     };
 

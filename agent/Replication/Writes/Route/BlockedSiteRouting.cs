@@ -2,6 +2,7 @@ using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
@@ -14,7 +15,10 @@ namespace Cheops.Agent.Replication.Writes.Route;
 /// Forwards a write that this site should not decide: it is stuck on an earlier operation of the replicant, its replica is unverified, its
 /// service keeps failing or hangs, or its disk is slow. Decided here, the write would hold up later writes at every site.
 /// </summary>
-/// <remarks>A service that refuses connections holds up nothing, so its clients get their errors here.</remarks>
+/// <remarks>
+/// A service that refuses connections holds up nothing, so its clients get their errors here. A site that is only slow keeps a write that
+/// may name its revision, which the other site would refuse.
+/// </remarks>
 internal sealed class BlockedSiteRouting(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, ServiceLimiters limiters, IdTranslation ids) : IWriteStep
 {
@@ -52,7 +56,9 @@ internal sealed class BlockedSiteRouting(
         var stuck = backlog.Queue.FirstOrDefault(operation =>
             operation.IsOpenAt(_site) && (operation.StepAt(_site) == SiteStep.InDoubt || group.WhyWaiting(operation.Id) is not null));
         var isUnfit = IsSick(record.Key.Service) || backlog.IsUnverifiedAt(_site) || backlog.Queue.Any(IsTakenFromHere);
-        if (stuck is null && !((isUnfit || IsSlow) && group.MembersLacking(PeerFeature.GivingUp) is [])) return null;
+        var mayLeave = isUnfit
+            || (IsSlow && !write.Request.Exchange.MayHaveSiteCondition(write.Shape.Resource, record.Operator == Operation.Strong));
+        if (stuck is null && !(mayLeave && group.MembersLacking(PeerFeature.GivingUp) is [])) return null;
 
         // A site that has the same operation left may be stuck for the same reason.
         return FindDecider(write, site => record.LocalIds.ContainsKey(site) && group.RemainingSites.Contains(site)

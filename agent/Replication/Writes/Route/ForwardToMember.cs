@@ -14,6 +14,6 @@ internal sealed class ForwardToMember(ReplicationContext context) : IWriteStep
         // A client that prunes deletes what a list shows with another identity than its change did, and lists show the first site's.
         var (sites, mayPrune) = (context.Mesh.Sites, write.Request.Profile.Apply?.IsBy(write.Request.Exchange.Request) == true);
         return new(new WriteOutcome.Forward((mayPrune ? sites.WithWorkingDisk().FirstThere(write.Sites) : null)
-            ?? sites.NearestWritable(write.Sites)));
+            ?? sites.NearestWritable(write.Sites, write.Request.Service)));
     }
 }

@@ -24,7 +24,7 @@ internal sealed class MissingReplicaRouting(
         if (index.FindMissingHere(request.Service, request.Exchange.ResourcePath, write.Sites) is not { } record) return null;
         var reader = operations.Read(Principal.ClientOf(request, [context.Site], credentials), record);
         if (await own.ExistsAsync(reader) != false) return null;
-        var holder = context.Mesh.Sites.NearestWritable(record.LocalIds.Keys);
+        var holder = context.Mesh.Sites.NearestWritable(record.LocalIds.Keys, request.Service);
 
         // A holder that waits for the sites repairs the replica, or warns of it.
         if (write.Policy.ReplicaWaitMs is null && request.Exchange.Request.Method != HttpMethod.Delete)
