@@ -140,13 +140,13 @@ internal static class ReplicationProblems
         Members = [("operation", operation.ToString())],
     };
 
-    public static Problem OtherSitesCondition(string issuer, string other) => new()
+    public static Problem OnlyAtSender(string task, string sender, string other) => new()
     {
         Kind = "not-executed",
         Title = "No site executed the operation",
         Status = 503,
-        Detail = $"only {issuer} can evaluate the request's revision or condition, and it cannot execute changes of this resource now. "
-            + $"Read and write at {other}, or run 'cheops status' at {issuer}",
+        Detail = $"only {sender} can {task}, and it cannot execute this change now. "
+            + $"Read and write at {other}, or run 'cheops status' at {sender}",
         Stage = Stage.Replicate,
         RetrySafe = true,
     };

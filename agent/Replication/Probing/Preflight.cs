@@ -95,13 +95,17 @@ internal sealed class Preflight(
     }
 
     /// <summary>Asks those of the sites that are up whether a change's numbers name the same there; null when none denies it.</summary>
-    public async Task<PreflightRefusal?> AskOfReferencesAsync(DecodedOperation change, ImmutableArray<string> sites)
+    /// <param name="change">The change.</param>
+    /// <param name="sites">Its sites.</param>
+    /// <param name="compared">Told each site that has compared the numbers.</param>
+    public async Task<PreflightRefusal?> AskOfReferencesAsync(
+        DecodedOperation change, ImmutableArray<string> sites, Action<string>? compared = null)
     {
         if (!NumberedReferences.AreRecorded(change)) return null;
 
         // Agents of the earlier releases ignore the path, and would take a create for the usual question.
         var request = new ProposedEntry(change.WithBody(default) with { Kind = OperationKind.Update }).Encode();
-        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, ReferencesPath, request)));
+        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, ReferencesPath, request, compared)));
         return refusals.FirstOrDefault(refusal => refusal is not null);
     }
 
@@ -209,8 +213,8 @@ internal sealed class Preflight(
         var operation = context.Decode(sent.SentBy(request.Site));
         if (client.WhyNotAllowed(operation) is { } reason) return Respond(new(context.Site, 403, reason, AlreadyExists: false));
         if (standIns.For(operation) is { Withheld: not null }) return RespondUnasked(operation, request.Target);
-        var refusal = request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
-            : request.Target == DryRunPath ? await TryHereAsync(operation)
+        if (request.Target == ReferencesPath) return await CompareReferencesAsync(operation);
+        var refusal = request.Target == DryRunPath ? await TryHereAsync(operation)
             : HasPrerequisiteLeft(operation) || IsForTheLog(operation) ? null
             : await CheckAsync(variants.ForThisSite(operation, null, isDecided: false));
         if (refusal is { AlreadyExists: true } && IsForTheLog(operation)) refusal = null;
@@ -235,19 +239,19 @@ internal sealed class Preflight(
         && (HasPrerequisiteLeft(create)
             || (names.ReplicantOf(create) is { } record && groups.SitesOf(record.Group).Contains(create.Origin)));
 
-    private async Task<PreflightRefusal?> CompareReferencesAsync(DecodedOperation change)
+    private async Task<AgentResponse> CompareReferencesAsync(DecodedOperation change)
     {
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         var isQuiet = groups.All.All(group => group.OpenCount <= PreflightOpenMax && group.Open(IsUnderWay).IsEmpty);
         try
         {
-            return await references.CompareAsync(change, isQuiet, ReadOptions.None, deadline.Token) is { } mismatch
+            return Respond(await references.CompareAsync(change, isQuiet, ReadOptions.None, deadline.Token) is { } mismatch
                 ? new PreflightRefusal(context.Site, mismatch.Status, mismatch.Reason, AlreadyExists: false)
-                : null;
+                : null);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            return null;
+            return new(503);
         }
 
         bool IsUnderWay(OperationView open) =>

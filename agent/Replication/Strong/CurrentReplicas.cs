@@ -64,8 +64,8 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
     public async Task<ReplicaHold?> HoldAsKnownAsync(GroupId group, ReplicantKey key, CancellationToken cancellation) =>
         protocol.Find(group) is { } known ? await known.HoldAsync(key, cancellation) : null;
 
-    /// <summary>Whether this site's replica may differ from what the operations so far have made.</summary>
-    public bool IsUnfitHere(ReplicantRecord record) => protocol.Find(record.Group)?.WhyUnfit(record.Key, context.Site) is not null;
+    /// <summary>Whether a site's replica may differ from what the operations so far have made.</summary>
+    public bool IsUnfitAt(ReplicantRecord record, string site) => protocol.Find(record.Group)?.WhyUnfit(record.Key, site) is not null;
 
     /// <summary>The other sites that may have a current replica, nearest first.</summary>
     public List<string> Others(ReplicantKey key, ImmutableArray<string> sites)

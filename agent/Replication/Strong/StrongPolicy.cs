@@ -31,8 +31,9 @@ internal sealed class StrongPolicy(
     public override IWriteStep Rules { get; } = new StrongRules(context, replicas, reader);
 
     public override WritePhases PhasesFrom(WritePhases common) => common
-        .Before<ForwardToMember>(new CurrentReplicaRouting(replicas, _mesh))
+        .Before<ForwardToMember>(new CurrentReplicaRouting(context.Site, replicas, _mesh))
         .Before<SiteLocalResource>(new HoldForDryRun(replicas))
+        .Replacing(new RefuseOtherSitesCondition(context, replicas.IsUnfitAt), "a client of an unfit replica has read at another site")
         .Without<ChooseOptimism>("the preflight recognizes only optimistic operations of '&', so the other sites are asked first")
         .Without<NoOpWriteFilter>("the filter would send a write to the service outside the group's order");
 

@@ -117,7 +117,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RecordReferences RecordReferences => new(Site, Index, Groups, Instance.References);
 
-    public PreflightReferences PreflightReferences => new(parts.Preflight);
+    public PreflightReferences PreflightReferences => new(Site, parts.Preflight);
 
     public AdoptExisting AdoptExisting => new(Context, Repair, Instance, parts.DryRuns, parts.Sender);
 

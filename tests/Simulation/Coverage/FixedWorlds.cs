@@ -52,8 +52,9 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
 
     public static FixedWorlds Sick { get; } = new("--sick 1", seed => Scenario.Of(seed, new() { Sick = true }), 0, 8, 32);
 
+    // Three for each fault, since the sick site may not have a resource of the fleet yet.
     public static FixedWorlds SickFleets { get; } =
-        new("--fleets 1 --sick 1", seed => Scenario.Of(seed, new() { Fleets = true, Sick = true }), 10, 0, 11);
+        new("--fleets 1 --sick 1", seed => Scenario.Of(seed, new() { Fleets = true, Sick = true }), 10, 0, 24);
 
     /// <summary>The seeds of the first tier.</summary>
     public TheoryData<int> FirstTier => Between(0, inFirstTier);

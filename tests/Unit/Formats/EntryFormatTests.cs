@@ -83,7 +83,7 @@ public sealed class EntryFormatTests
 
     [Fact]
     public void An_outcome_that_gives_a_change_up_needs_version_13() => Pin(
-        new OutcomeEntry(Seven, "Site1", Decision.GivenUp, "", Created, 9),
+        new OutcomeEntry(Seven, "Site1", Decision.GivenUp, "", Created with { Effect = ReadOnlyMemory<byte>.Empty }, 9),
         [13, 2, 0, .. Id(7), .. Text("Site1"), 5, .. CreatedBytes, .. Text(""), .. Text(""), .. Long(9), .. Text("")]);
 
     [Fact]

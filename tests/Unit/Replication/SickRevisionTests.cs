@@ -21,7 +21,9 @@ public sealed class SickRevisionTests : CommandedSites
     private const string Profile = """
         { "profile": "p", "services": { "store": { "resources": { "keys": {
           "collection": "/keys", "id": "id", "idChosenBy": "client", "revision": { "parameter": "cas", "field": "rev" },
-          "operations": { "patch": { "method": "PATCH" } } } } } } }
+          "operations": { "patch": { "method": "PATCH" } },
+          "references": { "shelf": { "resource": "shelves", "dependency": "reliance" } } },
+          "shelves": { "collection": "/shelves", "id": "id", "idChosenBy": "service" } } } } }
         """;
 
     private readonly Dictionary<string, Store> _stores = Names.ToDictionary(name => name, name => new Store(name == "Site2" ? 11 : 10));
@@ -133,6 +135,20 @@ public sealed class SickRevisionTests : CommandedSites
     }
 
     [Theory]
+    [InlineData("top", 201)]
+    [InlineData("bottom", 409)]
+    [InlineData(null, 503)]
+    public async Task A_number_in_a_forwarded_write_counts_only_if_the_sick_site_has_the_same(string? shelf, int status)
+    {
+        Sites["Site2"].HasSlowDisk = true;
+        _stores["Site2"].Shelf = shelf;
+
+        var response = await AskAsync("Site2", "POST", "/keys", "{'id':'a','value':'new','shelf':2}", "Scope: Site1 & Site2 & Site3\r\n");
+
+        Assert.Equal((status, status < 300), (PairOfSites.StatusOf(response), _stores["Site1"].Value == "new"));
+    }
+
+    [Theory]
     [InlineData("&", "GET")]
     [InlineData("&", "PATCH")]
     [InlineData("&~", "GET")]
@@ -187,11 +203,15 @@ public sealed class SickRevisionTests : CommandedSites
 
         public TaskCompletionSource? Pause { get; set; }
 
+        /// <summary>The name of shelf 2; null while it cannot be read.</summary>
+        public string? Shelf { get; set; } = "top";
+
         public bool FailsAfterWrite { get; set; }
 
         public async Task<string?> AnswerAsync(Asked asked)
         {
             var (method, target) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1]);
+            if (target == "/shelves/2") return PairOfSites.Answer(Shelf is null ? 503 : 200, $$"""{"id":2,"name":"{{Shelf}}"}""");
             if (method != "POST" && (Value is null || !target.StartsWith(Key, StringComparison.Ordinal)))
                 return PairOfSites.Answer(404, "{}");
             if (method == "GET") return Shown(200);

@@ -12,7 +12,7 @@ namespace Cheops.Agent.Replication.Instance.Revisions;
 /// Finds the conditions that only the site at which a client has read can evaluate: revisions, entity tags and times. Another site
 /// refuses a current revision, and accepts an outdated one whenever its own counter has reached that number.
 /// </summary>
-/// <remarks>Under <c>&amp;&amp;</c>, <c>If-Match</c> names the replicant's version, which is the same at every site.</remarks>
+/// <remarks>A tag that an <see cref="ExpectedVersion"/> replaces is no such condition.</remarks>
 internal static class SiteConditions
 {
     /// <summary>Whether reads of a kind show a revision that changes may name.</summary>
@@ -21,13 +21,13 @@ internal static class SiteConditions
     /// <summary>Whether a change has such a condition. A large body is taken to have one.</summary>
     public static bool HasSiteCondition(this ReplicationContext context, DecodedOperation operation) =>
         operation.Kind != OperationKind.Create
-        && (AreIn(operation.Header, operation.Operator == Operation.Strong) || context.MayNameRevision(operation));
+        && (AreIn(operation.Header, ExpectedVersion.Of(operation) is { ReplacesTag: true }) || context.MayNameRevision(operation));
 
     /// <summary>Whether a change may have such a condition, as far as its head tells.</summary>
-    public static bool MayHaveSiteCondition(this Exchange exchange, ResourceProfile kind, bool isStrong)
+    public static bool MayHaveSiteCondition(this Exchange exchange, ResourceProfile kind)
     {
         var (head, revision) = (exchange.Request, kind.Revision);
-        return AreIn(HeaderOf, isStrong)
+        return AreIn(HeaderOf, isTagReplaced: false)
             || (head.Framing != BodyFraming.None && (kind.Traits.HasVersionInBody || revision is { Fields.IsEmpty: false }))
             || (revision is not null && (revision.Headers.Any(name => IsNamed(HeaderOf(name)))
                 || Forms.Has(Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)), revision.Parameters)));
@@ -41,8 +41,8 @@ internal static class SiteConditions
         || (context.ResourceOf(operation) is { Traits.HasVersionInBody: true }
             && (!operation.BodyHash.IsEmpty || context.RulesOf(operation).Writes.VersionIn(operation.Body.Span).Length > 0));
 
-    private static bool AreIn(Func<string, string> header, bool isStrong) =>
-        (!isStrong && IsNamed(header(OwnRevision.IfMatch))) || IsNamed(header("If-None-Match")) || IsNamed(header("If-Unmodified-Since"));
+    private static bool AreIn(Func<string, string> header, bool isTagReplaced) => (!isTagReplaced && IsNamed(header(OwnRevision.IfMatch)))
+        || IsNamed(header("If-None-Match")) || IsNamed(header("If-Unmodified-Since"));
 
     private static bool IsNamed(string value) => value is not ("" or "*");
 }

@@ -10,25 +10,22 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// Refuses a conditional change that a sick site has forwarded, since its client has read there (<see cref="SiteConditions"/>). The sick
 /// site cannot refuse it itself: it forwards the body unread.
 /// </summary>
-internal sealed class RefuseOtherSitesCondition(ReplicationContext context) : IWriteStep
+/// <param name="context">This site.</param>
+/// <param name="forwardsReads">Whether a site has another one serve the reads of a replicant too; null if none does.</param>
+internal sealed class RefuseOtherSitesCondition(ReplicationContext context, Func<ReplicantRecord, string, bool>? forwardsReads = null)
+    : IWriteStep
 {
-    public bool AppliesTo(WriteContext write) => write is { Replicant: not null, Request.Exchange.Origin.Link: not null };
+    public bool AppliesTo(WriteContext write) => write is { Replicant: not null, ForwardedBy: not null };
 
-    public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(Judge(write));
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(Judge(write, write.Replicant!, write.ForwardedBy!));
 
-    private WriteOutcome? Judge(WriteContext write)
+    private WriteOutcome? Judge(WriteContext write, ReplicantRecord record, string from)
     {
-        var (record, from) = (write.Replicant!, write.Request.Exchange.Origin.Link!.FromSite);
-        var hasReplica = write.Sites.Contains(from) && record.LocalIds.ContainsKey(from) && !record.OutlivesDeletionAt(from);
-        if (from == context.Site || !hasReplica || !context.HasSiteCondition(write.Operation)) return null;
-
-        // The clients of such a replica read at another site too.
-        if (record.Operator == Operation.Strong && (write.Group as IOrderedGroup)?.WhyUnfit(record.Key, from) is not null)
-        {
-            write.Warn($"{context.Site} has checked the request's revision. That check is void if another site has issued the revision");
+        if (!record.LocalIds.ContainsKey(from) || record.OutlivesDeletionAt(from) || !context.HasSiteCondition(write.Operation))
             return null;
-        }
-
-        return ReplicationProblems.OtherSitesCondition(from, context.Site);
+        if (forwardsReads?.Invoke(record, from) != true)
+            return ReplicationProblems.OnlyAtSender("evaluate the request's revision or condition", from, context.Site);
+        write.Warn($"{context.Site} has checked the request's revision. That check is void if another site has issued the revision");
+        return null;
     }
 }

@@ -77,6 +77,10 @@ internal sealed class WriteContext(
     /// <summary>Whether the scope itself names sites for the service. Only then may an existing resource become a replicant.</summary>
     public bool NamesSites => request.NamesSites;
 
+    /// <summary>The other one of its sites that has received it from its client, and has forwarded it; null for none.</summary>
+    public string? ForwardedBy =>
+        IsPlanned && request.Exchange.Origin.Link?.FromSite is { } sender && Sites.Contains(sender) ? sender : null;
+
     public RequestShape Shape { get; set; } = null!;
 
     /// <summary>Whether a planned write's path names one resource, which may be a replicant or become one.</summary>

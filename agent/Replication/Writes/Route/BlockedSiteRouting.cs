@@ -56,8 +56,7 @@ internal sealed class BlockedSiteRouting(
         var stuck = backlog.Queue.FirstOrDefault(operation =>
             operation.IsOpenAt(_site) && (operation.StepAt(_site) == SiteStep.InDoubt || group.WhyWaiting(operation.Id) is not null));
         var isUnfit = IsSick(record.Key.Service) || backlog.IsUnverifiedAt(_site) || backlog.Queue.Any(IsTakenFromHere);
-        var mayLeave = isUnfit
-            || (IsSlow && !write.Request.Exchange.MayHaveSiteCondition(write.Shape.Resource, record.Operator == Operation.Strong));
+        var mayLeave = isUnfit || (IsSlow && !write.Request.Exchange.MayHaveSiteCondition(write.Shape.Resource));
         if (stuck is null && !(mayLeave && group.MembersLacking(PeerFeature.GivingUp) is [])) return null;
 
         // A site that has the same operation left may be stuck for the same reason.
