@@ -25,11 +25,20 @@ internal sealed class StuckOperations
     // The proposal and the outcome each take up to two, and the wait of the deciding site for its predecessor one.
     private const int RoundTrips = 5;
 
+    // Once an operation has waited that long in all, each further obstacle gets a third of it, or none at a slow disk.
+    // A site that is only busy takes less for one.
+    private const int ShareOfFurtherOnes = 3;
+
     private readonly GroupRunnerParts _parts;
     private readonly WorkQueue<Obstacle> _queue;
+    private Dictionary<OperationId, long> _undecidedSince = [];
+    private Dictionary<Obstacle, long> _obstacleSince = [];
 
     /// <summary>The first undecided operation of a replicant. Under a new claim its time begins anew.</summary>
     private sealed record Obstacle(GroupId Group, OperationId Id, long Claim);
+
+    /// <summary>An obstacle at one tick, with the oldest of this site's undecided operations that it may hold up.</summary>
+    private sealed record Sighting(Obstacle Obstacle, OperationView Operation, OperationId? Waiter);
 
     public StuckOperations(GroupRunnerParts parts)
     {
@@ -43,27 +52,42 @@ internal sealed class StuckOperations
 
     public void Tick()
     {
-        var found = new Dictionary<Obstacle, OperationView>();
+        var (found, own) = (new Dictionary<Obstacle, Sighting>(), new List<OperationId>());
         foreach (var runner in _parts.Groups)
         {
-            if (runner.Read(state => state.OpenCount > 1 ? ObstaclesIn(runner, state) : null) is not [_, ..] all) continue;
-            foreach (var (obstacle, operation) in runner.Replicas.MayGiveUp ? all : []) found[obstacle] = operation;
+            if (runner.Read(state => state.OpenCount > 1 ? ObstaclesIn(runner, state, own) : null) is not [_, ..] all) continue;
+            foreach (var sighting in runner.Replicas.MayGiveUp ? all : []) found[sighting.Obstacle] = sighting;
         }
 
+        (_undecidedSince, _obstacleSince) = (Since(own, _undecidedSince), Since(found.Keys, _obstacleSince));
         if (found.Count == 0 && _queue.IsEmpty) return;
-        _queue.Sync(found.Keys, Context.TimeoutMs(HoldUpMaxMs, RoundTrips, [.. found.Values.Select(static one => one.Decider)]));
-        foreach (var (obstacle, operation) in found)
+        var holdUpMs = Context.TimeoutMs(HoldUpMaxMs, RoundTrips, [.. found.Values.Select(static one => one.Operation.Decider)]);
+        _queue.Sync(found.Keys, holdUpMs);
+        foreach (var (obstacle, operation, waiter) in found.Values)
         {
-            if (operation.IsUndecidable || IsKnownSick(operation.Decider, operation.Key.Service)) _queue.Hasten(obstacle);
+            var isOverdue = waiter is { } id && HasLasted(_undecidedSince[id], holdUpMs)
+                && (HasLasted(_obstacleSince[obstacle], holdUpMs / ShareOfFurtherOnes)
+                    || Context.Mesh.Sites.Named(operation.Decider) is { HasSlowDisk: true });
+            if (isOverdue || operation.IsUndecidable || IsKnownSick(operation.Decider, operation.Key.Service)) _queue.Hasten(obstacle);
         }
 
         _queue.Tick();
     }
 
-    private List<(Obstacle, OperationView)> ObstaclesIn(GroupRunner runner, GroupState state)
+    private Dictionary<T, long> Since<T>(IReadOnlyCollection<T> present, Dictionary<T, long> before)
+        where T : notnull => present.Count == 0 && before.Count == 0
+        ? before
+        : present.Distinct().ToDictionary(static key => key, key => before.GetValueOrDefault(key, Context.Time.GetTimestamp()));
+
+    private bool HasLasted(long since, int ms) => Context.Time.GetElapsedTime(since).TotalMilliseconds >= ms;
+
+    // Adds the operations that this site is to decide to 'own'.
+    private List<Sighting> ObstaclesIn(GroupRunner runner, GroupState state, List<OperationId> own)
     {
-        var waiting = state.UndecidedAt(Site).Reverse().DistinctBy(static own => own.Key)
-            .Select(own => state.QueueOf(own.Key).TakeWhile(ahead => ahead != own));
+        var undecided = state.UndecidedAt(Site).ToList();
+        own.AddRange(undecided.Select(static one => one.Id));
+        var waiting = Enumerable.Reverse(undecided).DistinctBy(static one => one.Key)
+            .Select(last => state.QueueOf(last.Key).TakeWhile(ahead => ahead != last));
         var ofOthers = runner.Awaited.Select(id => state.TryFind(id, out var awaited) ? state.QueueOf(awaited.Key) : []);
         return
         [
@@ -71,7 +95,8 @@ internal sealed class StuckOperations
                let first = queue.FirstOrDefault(one => one.Decision is null || one.IsOpenAt(Site))
                where first is { Decision: null }
                where first.View.IsUndecidable ? first.Kind != OperationKind.Create : first.Decider != Site
-               select (new Obstacle(runner.Founding.Id, first.Id, first.Claim), first.View),
+               let waiter = undecided.Find(one => one.Index > first.Index && (one.Key == first.Key || one.Kind == OperationKind.Delete))
+               select new Sighting(new Obstacle(runner.Founding.Id, first.Id, first.Claim), first.View, waiter?.Id),
         ];
     }
 

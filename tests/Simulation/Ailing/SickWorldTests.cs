@@ -1,4 +1,6 @@
+using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Coverage;
+using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation.Ailing;
 
@@ -24,4 +26,15 @@ public sealed class SickWorldTests
     [Trait("Tier", "full")]
     [MemberData(nameof(Fleets))]
     public void Sick_sites_of_a_fleet_break_no_promise(int seed) => FixedWorlds.SickFleets.Passes(seed);
+
+    [Theory]
+    [InlineData(72_021)] // a change behind two of a slow service, each of which takes less than the limit
+    [InlineData(72_041)] // a deletion behind changes of several resources at a slow disk
+    public void Several_obstacles_share_one_wait(int seed) => FixedWorlds.Sick.Passes(seed);
+
+    [Theory]
+    [InlineData(72_122)] // a forwarded create has a number that names another resource at the deciding site
+    [InlineData(72_226)] // a deletion is given up where it has run, and its client sends it again
+    public void A_failing_service_among_other_faults_breaks_no_promise(int seed) =>
+        Assert.Equal<Violation>([], World.Run(Scenario.Of(seed, new() { Offers = true, Changes = false })).Violations.ToArray());
 }

@@ -20,6 +20,7 @@ internal sealed class RestService(World world, string site, int number)
         world.Scenario.Layout.Collections.ToDictionary(path => path, _ => new SortedDictionary<string, Thing>(StringComparer.Ordinal));
 
     private readonly Dictionary<(string Collection, string Id), string> _given = [];
+    private readonly Dictionary<(SortedDictionary<string, Thing> Things, string Id), string> _deleted = [];
     private readonly Random _chance = world.ChanceFor($"service of {site}");
     private readonly Random _gateway = world.ChanceFor($"gateway of {site}");
     private readonly Life _life = world.NewLife($"service of {site}");
@@ -334,7 +335,15 @@ internal sealed class RestService(World world, string site, int number)
 
     private (int, string) Remove(SortedDictionary<string, Thing> things, string id, string operation)
     {
-        if (!things.Remove(id, out var thing)) return NotFound(id);
+        if (!things.Remove(id, out var thing))
+        {
+            // Where a deletion that was given up has run, the one that the other sites execute has nothing left to do.
+            if (_deleted.TryGetValue((things, id), out var key) && world.IsApplied(operation) && !world.IsApplied(operation, site))
+                world.Applied(site, key, operation);
+            return NotFound(id);
+        }
+
+        if (operation.Length > 0) _deleted[(things, id)] = thing.Key;
         if (operation.Length > 0) world.Applied(site, thing.Key, operation);
         return (204, "");
     }
