@@ -45,7 +45,7 @@ internal sealed class SickJudge(SickHistory history, Allowances allowances)
     /// <summary>How long after the healing an alert may stay. That of failed writes ends with the first change after the return.</summary>
     public const int AlertMs = ReturnMs + 5_000;
 
-    private const int ResponseMs = 10_000, SlowResponseMs = 20_000;
+    private const int ResponseMs = 10_000, SlowResponseMs = 20_000, RaceMs = 1_000;
 
     /// <summary>Whether it can leave an accepted change in doubt or failed, which holds up that replica until a person comes.</summary>
     public static bool MayNeedPerson(bool isDisk, Ailment ailment) => isDisk ? ailment == Ailment.Failing : ailment != Ailment.Slow;
@@ -60,6 +60,10 @@ internal sealed class SickJudge(SickHistory history, Allowances allowances)
 
     private bool MayBeClosed(Posting posting, long byMs) =>
         history.Postings.Any(one => one.Account == posting.Account && one.Booking == Booking.Close && one != posting && one.AtMs <= byMs);
+
+    // A change that a deletion overtakes is refused with "has just been deleted".
+    private bool IsClosedDuring(Posting posting) => history.Postings.Any(one => one.Account == posting.Account && one != posting
+        && one is { Booking: Booking.Close, Status: 200 } && one.AtMs <= posting.AnsweredAtMs && one.AnsweredAtMs >= posting.AtMs);
 
     // What a sickness has left to a person holds up only the replicas that were there.
     private bool IsHealthy(string site, Posting posting, long untilMs)
@@ -81,6 +85,7 @@ internal sealed class SickJudge(SickHistory history, Allowances allowances)
         if (!IsHealthy(posting.Site, posting, posting.AtMs + Math.Min(tookMs, ResponseMs)) && !NeedsNothingSick(posting)) yield break;
         var isWell = posting.Status is >= 200 and < 300
             || (posting.Status is 404 or 409 && MayBeClosed(posting, posting.AnsweredAtMs))
+            || (posting.Status == 503 && tookMs <= RaceMs && IsClosedDuring(posting))
             || (posting is { Booking: Booking.ReadFirst, IsAgentsError: false } && SpellsDuring(posting).Any(IsFailingService));
         if (isWell && (tookMs <= ResponseMs || IsBehindSlowDisk(posting, tookMs))) yield break;
         yield return new(PromiseOf(posting.Site, posting, GoesOn), $"{Describe(posting)} has got {posting.Status} after {tookMs} ms");
@@ -126,10 +131,18 @@ internal sealed class SickJudge(SickHistory history, Allowances allowances)
         where alert.Topic is "disk" or "services"
         let spells = history.Spells.Where(spell => spell.Site == alert.Named && spell.IsDisk == (alert.Topic == "disk")
             && spell.Ailment != Ailment.Slow && spell.FromMs <= alert.AtMs)
-        where !spells.Any(spell => alert.AtMs < spell.UntilMs + AlertMs)
+        where !spells.Any(spell => alert.AtMs < AlertEndOf(spell))
         group alert by (alert.Site, alert.Named, alert.Topic, Promise: spells.Any() ? Returns : OnlySick) into same
         select new Violation(
             same.Key.Promise, $"at {same.First().AtMs} ms, {same.Key.Site} has an alert about the {same.Key.Topic} of {same.Key.Named}");
+
+    // Only a client's request ends the alert of a service's errors, and the first that surely comes is for the fresh accounts.
+    private long AlertEndOf(Spell spell) => Math.Max(
+        spell.UntilMs + AlertMs,
+        spell is { IsDisk: false, Ailment: Ailment.Failing }
+        && history.Postings.FirstOrDefault(static one => one.Account.StartsWith(SickRun.Fresh, StringComparison.Ordinal)) is { } fresh
+            ? fresh.AtMs + AlertMs - ReturnMs
+            : 0);
 
     // A group that wakes has an election in any case.
     private IEnumerable<Violation> Elections(Spell spell)

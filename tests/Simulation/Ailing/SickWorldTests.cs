@@ -33,6 +33,12 @@ public sealed class SickWorldTests
     public void Several_obstacles_share_one_wait(int seed) => FixedWorlds.Sick.Passes(seed);
 
     [Theory]
+    [Trait("Tier", "full")]
+    [InlineData(72_183)] // a deletion overtakes a change
+    [InlineData(72_207)] // no client asks a healed service for 27 s
+    public void The_judge_knows_what_no_sickness_has_caused(int seed) => FixedWorlds.Sick.Passes(seed);
+
+    [Theory]
     [InlineData(72_122)] // a forwarded create has a number that names another resource at the deciding site
     [InlineData(72_226)] // a deletion is given up where it has run, and its client sends it again
     public void A_failing_service_among_other_faults_breaks_no_promise(int seed) =>

@@ -13,6 +13,7 @@ internal sealed class StoreOperator(World world, Stores stores)
     private const string Api = "/_cheops/v1/";
 
     private readonly List<string> _retried = [];
+    private readonly HashSet<string> _mended = [];
 
     /// <summary>The path of each item, once somebody was told it.</summary>
     public Dictionary<string, string> Paths { get; } = stores.Plan.Items.Where(_ => stores.Plan.Dialect == Dialect.Cluster)
@@ -37,7 +38,7 @@ internal sealed class StoreOperator(World world, Stores stores)
     /// <summary>What the sites of an item hold and tell.</summary>
     public ItemAtRest[] Look(Item item) => [.. item.Sites.Select(site => Look(site, item.Name))];
 
-    /// <summary>Resolves what is in doubt at each site.</summary>
+    /// <summary>Resolves what is in doubt at each site, and repairs what is unverified.</summary>
     public void Resolve()
     {
         foreach (var site in world.Scenario.Sites)
@@ -58,6 +59,13 @@ internal sealed class StoreOperator(World world, Stores stores)
                 var how = isRefused ? "skip" : write is { Effect: not Effect.Create } ? "done" : isHopeless ? "skip" : "retry";
                 _retried.Add($"{site} {operation["id"]}");
                 Command(site, $"operations/{operation["id"]}/{how}");
+            }
+
+            // No repair vouches for an action that the profile does not describe, so the person skips that afterwards.
+            foreach (var operation in List(site, "operations").Where(operation => StepOf(operation, site) == "unverified"))
+            {
+                if (ItemAt((string?)operation["replicant"]) is { } item && _mended.Add($"{site} {operation["id"]}")) Mend(site, item, site);
+                else Command(site, $"operations/{operation["id"]}/skip");
             }
         }
     }
