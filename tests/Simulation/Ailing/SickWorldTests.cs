@@ -38,6 +38,10 @@ public sealed class SickWorldTests
     [InlineData(72_207)] // no client asks a healed service for 27 s
     public void The_judge_knows_what_no_sickness_has_caused(int seed) => FixedWorlds.Sick.Passes(seed);
 
+    [Fact]
+    [Trait("Tier", "full")]
+    public void A_later_PUT_may_undo_a_change_that_was_given_up() => FixedWorlds.Mixed.Passes(72_027);
+
     [Theory]
     [InlineData(72_122)] // a forwarded create has a number that names another resource at the deciding site
     [InlineData(72_226)] // a deletion is given up where it has run, and its client sends it again

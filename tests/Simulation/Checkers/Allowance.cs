@@ -124,6 +124,10 @@ public enum Allowance
     /// <remarks>The replica is a new one, which begins with the create.</remarks>
     TakenBack,
 
+    /// <summary>A field has an earlier value again, since a PUT has replaced a change that only this site had executed.</summary>
+    /// <remarks>That change was given up, and its client got a 502.</remarks>
+    GivenUpUndone,
+
     /// <summary>
     /// A stale write has changed the field that actions such as <c>start</c> set, and the winning action's value is written again.
     /// </summary>

@@ -297,7 +297,7 @@ internal sealed class MergeJudge
             if (EarlierAtItsSite(copy).LastOrDefault(one => one.Before.GetValueOrDefault(name) == value) is not { } held) continue;
             var anew = _history.TakenBackAt.GetValueOrDefault((copy.Site, copy.Item));
             var isAnew = _history.Writes.IndexOf(held) < anew && anew <= _history.Writes.IndexOf(copy);
-            if (!Excuse(Allowance.TakenBack, copy.Request, isAnew) && !IsStaleSetter(copy, name, value))
+            if (!Excuse(Allowance.TakenBack, copy.Request, isAnew) && !IsStaleSetter(copy, name, value) && !UndoesGivenUp(copy, name))
                 yield return $"{name} went back to {value} at {copy.Site}";
         }
 
@@ -323,6 +323,12 @@ internal sealed class MergeJudge
 
     private bool IsStaleSetter(ItemWrite copy, string name, string value) =>
         Excuse(Allowance.StaleSetter, copy.Request, name == Stores.Power && StaleFields.Contains(name) && WasHeld(copy, name, value));
+
+    private bool UndoesGivenUp(ItemWrite copy, string name) => Excuse(
+        Allowance.GivenUpUndone, copy.Request,
+        EarlierAtItsSite(copy).LastOrDefault(write => write.Changed.Contains(name)) is { } undone
+        && _requests.GetValueOrDefault(undone.Request) is { Status: 502 }
+        && _writes.TrueForAll(write => write.Request != undone.Request || write.Site == undone.Site));
 
     private IEnumerable<(ItemWrite Copy, string Name, string Value)> CopiedValues() =>
         from copy in Copies
@@ -352,6 +358,7 @@ internal sealed class MergeJudge
         foreach (var (copy, name, value) in CopiedValues())
         {
             if (AuthorsOf(name, value).Any(author => author.User == copy.User) || IsStaleSetter(copy, name, value)) continue;
+            if (UndoesGivenUp(copy, name)) continue;
             var isAdded = name.Contains('[') && _originals.Exists(write => write.Request == copy.Request && write.Changed.Contains(name)
                 && !write.Before.ContainsKey(name));
             if (!Excuse(Allowance.ElementAddedAnew, copy.Request, isAdded && WasHeld(copy, name, value)))
