@@ -64,8 +64,15 @@ internal sealed class StoreOperator(World world, Stores stores)
             // No repair vouches for an action that the profile does not describe, so the person skips that afterwards.
             foreach (var operation in List(site, "operations").Where(operation => StepOf(operation, site) == "unverified"))
             {
-                if (ItemAt((string?)operation["replicant"]) is { } item && _mended.Add($"{site} {operation["id"]}")) Mend(site, item, site);
-                else Command(site, $"operations/{operation["id"]}/skip");
+                if (ItemAt((string?)operation["replicant"]) is { } item && _mended.Add($"{site} {operation["id"]}"))
+                {
+                    stores.History.Repaired.Add((site, item));
+                    Mend(site, item, site);
+                }
+                else
+                {
+                    Command(site, $"operations/{operation["id"]}/skip");
+                }
             }
         }
     }

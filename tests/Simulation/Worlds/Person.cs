@@ -107,14 +107,7 @@ internal static class Person
 
     private static async Task ResolveAsync(World world, Farms farms, Site site, GroupRunner runner, OperationState state)
     {
-        if (state.View.IsUnverifiedAt(site.Name))
-        {
-            var repair = $"/_cheops/v1/replicants/{Uri.EscapeDataString(state.Key.DisplayPath())}/mend";
-            var query = ImmutableDictionary<string, string>.Empty.Add("site", site.Name);
-            var answer = await site.AskApiAsync(new ApiRequest(HttpMethod.Post, repair, query, MayChange: true));
-            world.Tell(site.Name, null, $"a person repairs the unverified replica of {state.Key.MetaId}: {answer?.Status}");
-        }
-
+        if (state.View.IsUnverifiedAt(site.Name)) await MendAsync(world, site, state);
         if (state.StepAt(site.Name) != SiteStep.InDoubt) return;
         if (await site.Begin(_ => runner.Payloads.TryReadAsync(state).AsTask()) is not { } request) return;
         var name = GroupLogs.NameOf(request) ?? "";
@@ -154,9 +147,23 @@ internal static class Person
     {
         if (runner.Read(now => now.QueueOf(state.Key).Count > 0)) return;
         var name = world.OperationNamed($"{state.Id}");
-        if (world.History.Applied.FirstOrDefault(one => one.Site == site.Name && one.Operation == name) is { } executed)
-            site.Service.TakeBack(executed.Replicant, executed.Operation);
+        var executed = world.History.Applied.FirstOrDefault(one => one.Site == site.Name && one.Operation == name);
+        if (executed is not null && state.Kind == OperationKind.Delete)
+        {
+            await MendAsync(world, site, state);
+            return;
+        }
+
+        if (executed is not null) site.Service.TakeBack(executed.Replicant, executed.Operation);
         await ResolveAsync(world, site, state, "skip", $"{name} given up");
+    }
+
+    private static async Task MendAsync(World world, Site site, OperationState state)
+    {
+        var repair = $"/_cheops/v1/replicants/{Uri.EscapeDataString(state.Key.DisplayPath())}/mend";
+        var query = ImmutableDictionary<string, string>.Empty.Add("site", site.Name);
+        var answer = await site.AskApiAsync(new ApiRequest(HttpMethod.Post, repair, query, MayChange: true));
+        world.Tell(site.Name, null, $"a person repairs the unverified replica of {state.Key.MetaId}: {answer?.Status}");
     }
 
     private static Task RetryAsync(World world, Site site, OperationState state, string what) =>

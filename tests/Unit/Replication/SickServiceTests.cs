@@ -317,6 +317,25 @@ public sealed class SickServiceTests : CommandedSites
     }
 
     [Fact]
+    public async Task A_deletion_that_was_given_up_stays_listed_until_a_repair_has_made_the_replica_anew()
+    {
+        await StockAsync("&");
+        var working = Sites["Site2"].Services["shop"];
+        Sites["Site2"].Services["shop"] = async asked =>
+            await working(asked) is var response && Sick[Tea] is null ? PairOfSites.Answer(500, "{}") : response;
+        var id = (await WithinAsync(10_000, "Site2", "DELETE", Tea)).Field("Cheops-Operation")!;
+        Sites["Site2"].Services["shop"] = working;
+        await WithinAsync(2000, "Site1", "PATCH", Tea, "{'price':3}");
+        await Sites.PassAsync(4 * GivenUpChanges.PauseMinMs);
+        Assert.Equal(("3, none, 3", "givenUp: skipped, unverified, skipped"), (Seen("price"), await StateOfAsync(id)));
+
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
+
+        await Sites.PassAsync(4 * GivenUpChanges.PauseMinMs);
+        Assert.Equal(("3, 3, 3", "givenUp: skipped, skipped, skipped"), (Seen("price"), await StateOfAsync(id)));
+    }
+
+    [Fact]
     public async Task A_deletion_ends_what_was_given_up()
     {
         await GiveUpAsync("&", executes: true);
