@@ -33,7 +33,6 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
         // A create with a default scope has no phase Route.
         .With(Phase.Screen, new RefuseVerbatim(), new RefuseOrdered())
         .Without<BlockedSiteRouting>("each site decides its own writes, so a site that is stuck delays no other")
-        .Without<RefuseOtherSitesCondition>("no site with a replica forwards a write")
         .Without<LookUpNeeds>(NeedsAreAwaited)
         .Without<AwaitNeedsOfItem>(NeedsAreAwaited)
         .Without<AwaitNeedsOfOthers>(NeedsAreAwaited)

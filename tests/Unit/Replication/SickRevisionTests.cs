@@ -1,13 +1,11 @@
 using System.Collections.Immutable;
-using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
+using Cheops.Tests.Unit.Profiles;
 using Cheops.Tests.Unit.Replication.Copies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -28,7 +26,7 @@ public sealed class SickRevisionTests : CommandedSites
 
     private readonly Dictionary<string, Store> _stores = Names.ToDictionary(name => name, name => new Store(name == "Site2" ? 11 : 10));
 
-    public SickRevisionTests() : base(new SimulatedSites(ReadProfile(), new MemoryBodyStore(), Names))
+    public SickRevisionTests() : base(new SimulatedSites(ProfileReaderTests.Read(Profile), new MemoryBodyStore(), Names))
     {
         foreach (var name in Names) Sites[name].Services["store"] = _stores[name].AnswerAsync;
     }
@@ -165,10 +163,23 @@ public sealed class SickRevisionTests : CommandedSites
         Assert.Equal((200, "Site2"), (PairOfSites.StatusOf(response), response.Field("Cheops-Site")));
     }
 
-    private static Profile ReadProfile()
+    [Theory]
+    [InlineData("&", false)]
+    [InlineData("&", true)]
+    [InlineData("&&", true)]
+    [InlineData("&~", false)]
+    [InlineData("&~", true)]
+    public async Task A_site_without_a_replica_is_warned_if_its_revision_may_be_a_sick_sites(string symbol, bool isSick)
     {
-        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out var mistakes), string.Join('\n', mistakes));
-        return profile!;
+        var scope = $"Scope: Site1 {symbol} Site2\r\n";
+        await AskAsync("Site1", "POST", "/keys", "{'id':'a','value':'old'}", scope);
+        await Sites.PassAsync(2000);
+        if (isSick) Hang("Site1");
+
+        var response = await AskAsync("Site3", "PATCH", $"{Key}?cas={(isSick ? 12 : 11)}", "{'value':'new'}", scope);
+
+        var isWarned = response.Warnings.Contains("has checked the request's revision", StringComparison.Ordinal);
+        Assert.Equal((200, isSick), (PairOfSites.StatusOf(response), isWarned));
     }
 
     private void Hang(string site)
