@@ -25,8 +25,8 @@ internal sealed class StuckOperations
     // The proposal and the outcome each take up to two, and the wait of the deciding site for its predecessor one.
     private const int RoundTrips = 5;
 
-    // Once an operation has waited that long in all, each further obstacle gets a third of it, or none at a slow disk.
-    // A site that is only busy takes less for one.
+    // Once an operation has waited HoldUpMaxMs in all, each further obstacle gets a third of that time, or none at a slow disk.
+    // The third spares a site that is only busy.
     private const int ShareOfFurtherOnes = 3;
 
     private readonly GroupRunnerParts _parts;

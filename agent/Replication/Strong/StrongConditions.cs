@@ -56,8 +56,7 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
         }
 
         var replacesTag = version.Length > 0;
-        var needsOrigin = (!replacesTag && condition is not ("" or "*")) || operation.Header("If-Unmodified-Since").Length > 0
-            || operation.Header("If-None-Match") is not ("" or "*");
+        var needsOrigin = SiteConditions.AreIn(name => IsIfMatch(name) ? condition : operation.Header(name), replacesTag);
         var untagged = replacesTag
             ? operation with { Headers = HeaderLines.Where(operation.Headers.Span, name => !IsIfMatch(name)) }
             : operation;

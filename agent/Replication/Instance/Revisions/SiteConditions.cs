@@ -41,7 +41,8 @@ internal static class SiteConditions
         || (context.ResourceOf(operation) is { Traits.HasVersionInBody: true }
             && (!operation.BodyHash.IsEmpty || context.RulesOf(operation).Writes.VersionIn(operation.Body.Span).Length > 0));
 
-    private static bool AreIn(Func<string, string> header, bool isTagReplaced) => (!isTagReplaced && IsNamed(header(OwnRevision.IfMatch)))
+    /// <summary>Whether the precondition headers of HTTP have such a condition.</summary>
+    public static bool AreIn(Func<string, string> header, bool isTagReplaced) => (!isTagReplaced && IsNamed(header(OwnRevision.IfMatch)))
         || IsNamed(header("If-None-Match")) || IsNamed(header("If-Unmodified-Since"));
 
     private static bool IsNamed(string value) => value is not ("" or "*");

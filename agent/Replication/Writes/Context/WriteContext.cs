@@ -77,7 +77,7 @@ internal sealed class WriteContext(
     /// <summary>Whether the scope itself names sites for the service. Only then may an existing resource become a replicant.</summary>
     public bool NamesSites => request.NamesSites;
 
-    /// <summary>The other one of its sites that has received it from its client, and has forwarded it; null for none.</summary>
+    /// <summary>The site that has forwarded the write, if that is one of the write's own sites; else null.</summary>
     public string? ForwardedBy =>
         IsPlanned && request.Exchange.Origin.Link?.FromSite is { } sender && Sites.Contains(sender) ? sender : null;
 
