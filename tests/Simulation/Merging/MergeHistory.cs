@@ -175,8 +175,8 @@ internal sealed class MergeHistory
     /// <summary>How many writes there were when a person last deleted what a create in doubt had made at a site.</summary>
     public Dictionary<(string Site, string Item), int> TakenBackAt { get; } = [];
 
-    /// <summary>The unverified replicas that a person has had repaired. The agent writes those as itself.</summary>
-    public HashSet<(string Site, string Item)> Repaired { get; } = [];
+    /// <summary>The number of writes before a person had an unverified replica repaired. The agent repairs as itself.</summary>
+    public Dictionary<(string Site, string Item), int> RepairedAt { get; } = [];
 
     /// <summary>The sites with faults of their own. A cut is none.</summary>
     public HashSet<string> Troubled { get; } = [];

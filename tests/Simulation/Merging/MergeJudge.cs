@@ -347,7 +347,8 @@ internal sealed class MergeJudge
         foreach (var copy in Copies)
         {
             var isForeign = _requests.TryGetValue(copy.Request, out var request) && request.User != copy.User;
-            var isOfAgent = copy.User == MergeHistory.Agent && !_history.Repaired.Contains((copy.Site, copy.Item))
+            var isRepair = _history.RepairedAt.TryGetValue((copy.Site, copy.Item), out var at) && _history.Writes.IndexOf(copy) >= at;
+            var isOfAgent = copy.User == MergeHistory.Agent && !isRepair
                 && !Excuse(Allowance.AgentAfterLoss, $"{copy.Item} {copy.Site}", RestoresAfterLoss(copy))
                 && !Excuse(Allowance.AgentRestoresOwn, copy.Own ?? "", RestoresOwn(copy));
             if (isForeign || copy.User == MergeHistory.Controller || isOfAgent)

@@ -66,7 +66,7 @@ internal sealed class StoreOperator(World world, Stores stores)
             {
                 if (ItemAt((string?)operation["replicant"]) is { } item && _mended.Add($"{site} {operation["id"]}"))
                 {
-                    stores.History.Repaired.Add((site, item));
+                    stores.History.RepairedAt.TryAdd((site, item), stores.History.Writes.Count);
                     Mend(site, item, site);
                 }
                 else

@@ -163,7 +163,8 @@ internal static class Person
         var repair = $"/_cheops/v1/replicants/{Uri.EscapeDataString(state.Key.DisplayPath())}/mend";
         var query = ImmutableDictionary<string, string>.Empty.Add("site", site.Name);
         var answer = await site.AskApiAsync(new ApiRequest(HttpMethod.Post, repair, query, MayChange: true));
-        world.Tell(site.Name, null, $"a person repairs the unverified replica of {state.Key.MetaId}: {answer?.Status}");
+        var told = answer is null ? "" : Encoding.UTF8.GetString(answer.Body.Span);
+        world.Tell(site.Name, null, $"a person repairs the unverified replica of {state.Key.MetaId}: {answer?.Status} {told}");
     }
 
     private static Task RetryAsync(World world, Site site, OperationState state, string what) =>

@@ -1,14 +1,12 @@
 using System.Collections.Immutable;
-using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
+using Cheops.Tests.Unit.Profiles;
 using Cheops.Tests.Unit.Replication.Copies;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -36,7 +34,7 @@ public sealed class SickServiceTests : CommandedSites
     // Whether Site2 executes a write before it fails; null while it works.
     private bool? _failsAfterExecuting;
 
-    public SickServiceTests() : base(new SimulatedSites(ReadProfile(), new MemoryBodyStore(), Names))
+    public SickServiceTests() : base(new SimulatedSites(ProfileReaderTests.Read(Profile), new MemoryBodyStore(), Names))
     {
         foreach (var name in Names) Sites[name].Services["shop"] = Sites[name].Services["items"] = (_shops[name] = new()).AnswerAsync;
         Sites["Site2"].Services["shop"] = Sites["Site2"].Services["items"] = async asked =>
@@ -505,12 +503,6 @@ public sealed class SickServiceTests : CommandedSites
 
         Assert.Equal(504, PairOfSites.StatusOf(await WithinAsync(60_000, "Site1", "PATCH", Tea, "{'price':3}")));
         Assert.Equal("none: pending, in-doubt, pending", await StateOfAsync(id));
-    }
-
-    private static Profile ReadProfile()
-    {
-        Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out var mistakes), string.Join('\n', mistakes));
-        return profile!;
     }
 
     private static void AssertUndecided(Asked error) =>
