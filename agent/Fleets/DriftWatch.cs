@@ -6,25 +6,22 @@ using Cheops.Proto;
 namespace Cheops.Agent.Fleets;
 
 /// <summary>
-/// Compares the resources that the sweep suspects with their edition. <c>CHEOPS_DRIFT</c> decides whether they are mended.
+/// Compares the resources that the sweep suspects with their edition. <c>CHEOPS_DRIFT</c> decides whether they are repaired.
 /// </summary>
 internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
 {
     /// <summary>The finding of a resource that is gone.</summary>
     public const string Missing = "is missing";
 
-    /// <summary>Most repairs of one resource in a day. Something that undoes more needs a person.</summary>
-    private const int RepairsMax = 3;
-
     private readonly HashSet<string> _suspects = new(StringComparer.Ordinal);
-    private readonly ExpiringMap<string, int> _repairs = new(Edition.EntriesMax, TimeSpan.FromDays(1), parts.Time);
+    private readonly RepairBudget _budget = new(Edition.EntriesMax, parts.Time);
 
     /// <summary>What is wrong with each resource that has drifted.</summary>
     public IEnumerable<string> Findings =>
         fleet.Holdings.All.Where(static held => held is { Finding.Length: > 0, State: not HoldingState.Failed })
             .Select(static held => $"{held.Entry.Address} {held.Finding}");
 
-    /// <summary>Takes the result of a look. A resource with a finding is compared also when it is as its baseline has it.</summary>
+    /// <summary>Takes the result of an observation. A resource with a finding is compared also when it is as its baseline has it.</summary>
     public void Notice(string address, bool isSuspect)
     {
         if (fleet.Holdings.At(address) is not { } held || held.Entry.Is(EntryMarks.Run) || (!isSuspect && held.Finding.Length == 0)) return;
@@ -48,9 +45,9 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
     /// <summary>The resources that can drift. A run is not missed.</summary>
     public IEnumerable<Holding> Comparable => fleet.Holdings.All.Where(static held => held.Exists && !held.Entry.Is(EntryMarks.Run));
 
-    /// <summary>Compares the suspects, and marks those that the next steps are to mend. The caller has the fleet's turn.</summary>
+    /// <summary>Compares the suspects, and marks those that the next steps are to repair. The caller has the fleet's turn.</summary>
     /// <param name="edition">The edition that those steps follow.</param>
-    /// <param name="isNewEdition">Whether all resources are compared, and their drift is mended whatever the setting.</param>
+    /// <param name="isNewEdition">Whether all resources are compared, and their drift is repaired whatever the setting.</param>
     public async Task LookAsync(Edition edition, bool isNewEdition)
     {
         List<string> suspects;
@@ -69,10 +66,10 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
 
             parts.Resources.BeginRepair(held, out var cause)?.Dispose();
             var finding = FindingOn(held, result, cause);
-            var mends = finding.Length > 0 && cause.Length == 0 && (isNewEdition
-                || (edition.Entries.Any(entry => entry.Address == held.Entry.Address) && MayMend(held.Entry, finding)));
-            if (mends || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = mends });
-            if (mends && result.State == StepState.Missing) await BringContainersAsync(held.Entry);
+            var repairs = finding.Length > 0 && cause.Length == 0 && (isNewEdition
+                || (edition.Entries.Any(entry => entry.Address == held.Entry.Address) && MayRepair(held.Entry, finding)));
+            if (repairs || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = repairs });
+            if (repairs && result.State == StepState.Missing) await BringContainersAsync(held.Entry);
         }
     }
 
@@ -139,11 +136,10 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             : Report.Shorten($"{finding}{cause}. No edition changes it until you run {fleet.RepairCommand}");
     }
 
-    private bool MayMend(Entry entry, string finding)
+    private bool MayRepair(Entry entry, string finding)
     {
-        var repairs = _repairs.Find(entry.Address);
-        if (parts.DriftOf(fleet.Head.Service) != DriftMode.Repair || repairs >= RepairsMax) return false;
-        _repairs.Set(entry.Address, repairs + 1);
+        if (parts.DriftOf(fleet.Head.Service) != DriftMode.Repair || _budget.IsSpent(entry.Address)) return false;
+        _budget.Spend(entry.Address);
         parts.Warn($"{entry.Address} of the fleet {fleet.Name} {finding}. The agent is repairing it (CHEOPS_DRIFT)");
         return true;
     }

@@ -132,7 +132,11 @@ internal sealed class SiteReplication : IAsyncDisposable
             GoneSites = parts.GoneSites,
         };
         Protocol = parts.Protocol(shared);
-        var checks = new ReplicaChecks(context, groups, instance, probe);
+        var comparison = new FullComparison(context, groups, instance, probe);
+        var observer = new LocalObserver(context, groups, Index, viewer, activity, probe, BroadWrites);
+        var verdictCalls = new VerdictCalls(context, observer);
+        var judge = new ReplicaJudge(context, groups, Index.Notes, observer, verdictCalls, comparison, instance.Operations.Random);
+        var checks = new ReplicaChecks(context, Index.Notes, comparison, judge);
         var deletions = new PendingDeletions(context, groups, Index, instance);
         var mergeLog = new MergeLog(parts.MergeStorage, parts.Seal, parts.Random, parts.Keyring)
         {
@@ -148,23 +152,43 @@ internal sealed class SiteReplication : IAsyncDisposable
         var driver = new HandoverDriver(shared, groups, new ReplicaEquality(context, checks).RequireAsync);
 
         // Reconciliation.
-        var reconciler = new Reconciler(context, Index, parts.Blobs, instance, probe, preflight);
+        var repairs = new RepairExecutor(context, Index, parts.Blobs, instance, probe, preflight);
         var changes = new RecentChanges(context);
         var conflicts = new WriteConflictDetector(context, changes);
-        var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
-        var outcomes = new RepairOutcomes(context, Index, reconciler);
-        var looks = new ReplicaLooks(context, groups, Index, viewer, activity, probe, BroadWrites);
-        Checking = new SiteChecking(context, groups, Index, instance, looks, checks, changes, outcomes, creates, reach, parts.DriftOf);
-        Checking.Mender.HasOwnValues = restoreCalls.HasOwnValuesAsync;
+        var outcomes = new RepairOutcomes(context, Index, repairs);
+        var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);
+        Fleets = new SiteFleets(
+            shared, parts.Fleets, new(context, instance, requests, variants), sender, viewer, BroadWrites, parts.DriftOf,
+            line => parts.Warn("Fleet", line), hasBegunEmpty: parts.NoteReported is not null, isCopy: parts.MergeStorage.IsCopy);
+        Checking = new(new()
+        {
+            Context = context,
+            Groups = groups,
+            Index = Index,
+            Instance = instance,
+            Observer = observer,
+            VerdictCalls = verdictCalls,
+            Judge = judge,
+            Comparison = comparison,
+            Checks = checks,
+            Recent = changes,
+            Outcomes = outcomes,
+            Creates = creates,
+            Reach = reach,
+            Editions = Fleets,
+            RestoreOwnValuesAt = restoreCalls.HasOwnValuesAsync,
+            RefusalSteps =
+            [
+                new FailedReplicaRetrier(context, groups, Index, changes, repairs, instance.Origins),
+                new NeedArrivals(context, groups, Index, changes, needs, instance.Origins),
+            ],
+            DriftOf = parts.DriftOf,
+        });
 
         // Operators and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         _current = new CurrentReplicas(context, Protocol, Index, Ids);
-        Fleets = new SiteFleets(
-            shared, parts.Fleets, new(context, instance, requests, variants), sender, viewer, BroadWrites, parts.DriftOf,
-            line => parts.Warn("Fleet", line), hasBegunEmpty: parts.NoteReported is not null, isCopy: parts.MergeStorage.IsCopy);
-        Checking.Sweep.LookedAtFleet = Fleets.Notice;
         var policies = new OperatorPolicies(
             new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
             new StrongPolicy(context, Protocol, _current, instance.Reader),
@@ -180,12 +204,6 @@ internal sealed class SiteReplication : IAsyncDisposable
             Hold = _reports?.Hold,
             LeftOut = Checking.LeftOut.Warning,
         };
-        Services =
-        [
-            parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
-            new SiteReporter(context, groups, versions), context.RefusedUsers, .. Checking.Services, restoreCalls,
-            Fleets.Service,
-        ];
 
         // Status and commands.
         var handovers = new HandoverRequests(shared, groups, driver);
@@ -198,8 +216,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             context, groups, administration, Index, new(context, groups, Index, Checking), conflicts,
             () => Merging.ConflictCount + Fleets.Site.All.Sum(static fleet => fleet.LostWrites.All.Length), () => AtRisk.Count);
         var gone = new GoneReplicants(groups, Index, checks);
-        var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);
-        var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);
+        var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, repairs, outcomes);
         var withdrawal = new NeedWithdrawal(context, groups, administration, Index, instance, needs);
         var carrier = new NeedCarrier(context, groups, instance, needs, siteCommands, withdrawal);
         var api = new ReplicationApi(
@@ -207,7 +224,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             () => Task.WhenAll(Protocol.Groups.Select(group => context.AwaitReportsAsync(group))),
             parts.LongCommands ?? new LongCommands(parts.Site, parts.Time),
             context.Transfers,
-            new(context, groups, finder, Status, checks, reconciler, outcomes, confirmation, divider, Index.Differences, Checking),
+            new(context, groups, finder, Status, checks, repairs, outcomes, confirmation, divider, Index.Differences, Checking),
             new SiteRepairCommand(context, groups, finder, Checking, Fleets.Commands),
             new DescribeCommand(parts.Site, finder, Status, checks, new(context, Index, search, needs, parts.Loans, parts.Lent), Checking),
             new CheckCommand(context, finder, Index, checks, gone, Checking, _reports?.Hold, Fleets.Commands),
@@ -219,7 +236,13 @@ internal sealed class SiteReplication : IAsyncDisposable
             new OperationCommands(context, groups, administration, Status, waits, instance.Client.HasSiteCredential),
             new ConflictCommands(context, groups, Index, Merging, new(Fleets.Site)),
             new GroupCommands(context, groups, administration, Status, Vitals, parts.RemoveFromMesh, parts.WhyNotRemover));
-        (Api, Checking.Mends.Repair) = (api, (key, recreates) => api.RepairForOtherAsync(key, recreates, new(parts.Time)));
+        Api = api;
+        Services =
+        [
+            parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
+            new SiteReporter(context, groups, versions), context.RefusedUsers, .. Checking.Services, restoreCalls,
+            Fleets.Service, Checking.Repairs.ServiceWith((key, recreates) => api.RepairForOtherAsync(key, recreates, new(parts.Time))),
+        ];
 
         // Writes come last, because 'deep' brings needs along by the commands' means.
         _writes = new WriteParts
@@ -235,8 +258,8 @@ internal sealed class SiteReplication : IAsyncDisposable
             DryRuns = dryRuns,
             Preflight = preflight,
             Probe = probe,
-            Reconciler = reconciler,
-            Retrier = retrier,
+            Repairs = repairs,
+            Reconciler = Checking.Reconciler,
             Passing = Checking.Passing,
             Runs = waits.Watch,
             OtherGroups = new(context.Site, new(context, _logs, failedMoves), otherGroups),
@@ -270,8 +293,6 @@ internal sealed class SiteReplication : IAsyncDisposable
             silent.Tick,
             () => parts.Mesh.AnnounceFailing(instance.Limiters.Failing),
             deletions.Tick,
-            retrier.Tick,
-            new NeedArrivals(context, groups, Index, changes, needs, instance.Origins).Tick,
             waits.Watch.Tick,
             otherGroups.Tick,
             loans.Tick,

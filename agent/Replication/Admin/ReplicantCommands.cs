@@ -21,7 +21,7 @@ internal sealed class ReplicantCommands(
     ReplicantFinder finder,
     ReplicationStatus status,
     ReplicaChecks checks,
-    Reconciler reconciler,
+    RepairExecutor repairs,
     RepairOutcomes outcomes,
     ReplicaConfirmation confirmation,
     ShareDivider divider,
@@ -69,6 +69,7 @@ internal sealed class ReplicantCommands(
         string[] sites = [.. lacking.Select(site => site.Site)];
         checks.Forget(key, but: sites);
         await checking.GivenUp.VerifyAsync(Find(name, request), deadline.Token).IgnoringErrors();
+        await checking.SettleOwnValuesAsync(record);
         var left = await checking.SettleAsync(record);
         if (lacking.Count == 0)
         {
@@ -92,7 +93,7 @@ internal sealed class ReplicantCommands(
             .Where(seen => seen.Condition != ReplicaCondition.Same && lacking.All(other => other.Site != seen.Site))
             .Select(seen => $"{seen.Site} is repaired");
         var advice = first.Repair?.IsDiverged != true || first.Repair.Results.Any(result => result?.Status == 401) ? ""
-            : reconciler.WhyNotRecreated(first.Original!) is { Length: > 0 } reason
+            : repairs.WhyNotRecreated(first.Original!) is { Length: > 0 } reason
                 ? $". Change the replica by hand at that site, since it cannot be recreated: {reason}"
             : command.Recreates ? ""
             : $". If the replica cannot be changed, run {key.Advice("repair", "--recreate")}. "

@@ -88,7 +88,7 @@ internal sealed class ReplicationApi(
                 (["replicants", var name, "sites"], _) => await sites.ChangeAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "mode"], _) => await mode.ChangeAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", "mend"], _) => await siteRepair.RunAsync(null, request, progress!),
-                (["replicants", var name, "mend"], _) => await MendAsync(Uri.UnescapeDataString(name), request, progress!),
+                (["replicants", var name, "mend"], _) => await RepairAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "repair"], _) => await replicants.RepairAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "reset"], _) => await reset.RunAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "divide"], _) => await replicants.DivideAsync(Uri.UnescapeDataString(name), request),
@@ -147,7 +147,7 @@ internal sealed class ReplicationApi(
             ["replicants", Uri.EscapeDataString(key.DisplayPath()), "repair"], new(HttpMethod.Post, "", query, MayChange: true), progress);
     }
 
-    private Task<ApiAnswer> MendAsync(string name, ApiRequest request, CommandProgress progress) =>
+    private Task<ApiAnswer> RepairAsync(string name, ApiRequest request, CommandProgress progress) =>
         (request.Parameter("site"), request.Parameter("from")) switch
         {
             ("", var from) when from == site => replicants.RepairAsync(name, request, progress),

@@ -1,5 +1,6 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;

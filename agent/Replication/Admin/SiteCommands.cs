@@ -3,8 +3,10 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Progress;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Reconciliation;
@@ -29,7 +31,7 @@ internal sealed class SiteCommands(
     ReplicantFinder finder,
     ResourceIndex index,
     ReplicaChecks checks,
-    Reconciler reconciler,
+    RepairExecutor repairs,
     RepairOutcomes outcomes) : ISiteAdditions
 {
     private const int MoveWaitMs = ReplicantCommands.MoveWaitMs;
@@ -163,7 +165,7 @@ internal sealed class SiteCommands(
         {
             using var deadline = context.GroupDeadlineIn(MoveWaitMs, CancellationToken.None);
             await SettleAsync(group, record.Key, deadline.Token);
-            await Reconciler.ForgetAsync(group, alone, deadline.Token);
+            await RepairExecutor.ForgetAsync(group, alone, deadline.Token);
             throw new CommandException(409, $"{Describe(lacking)}. {path} stays a resource of {_site} alone");
         }
 
@@ -275,7 +277,7 @@ internal sealed class SiteCommands(
     private async Task<Change> MoveInAsync(RepairRequest request, string added, CancellationToken cancellation)
     {
         var (record, from, key) = (request.Record!, request.Group, request.Key);
-        var examined = await reconciler.ExamineAsync(request, cancellation);
+        var examined = await repairs.ExamineAsync(request, cancellation);
         if (examined.Problem is { } problem) throw new CommandException(problem.Status, problem.Detail);
 
         // Where a service chooses ids, a copy would stand beside the resource that the site has.
@@ -310,7 +312,7 @@ internal sealed class SiteCommands(
         if (hasOwn) return await CompleteAsync(request with { Group = group }, added, cancellation);
 
         using var deadline = context.GroupDeadlineIn(MoveWaitMs, CancellationToken.None);
-        await Reconciler.SkipFailedAsync(group, key, [added], deadline.Token);
+        await RepairExecutor.SkipFailedAsync(group, key, [added], deadline.Token);
         var back = await MoveAsync(now, group, from.Sites, MoveOptions.None, deadline.Token);
         var where = $"{(back.IsDone ? "stays at" : "moves back to")} {string.Join(" & ", from.Sites)}";
         throw new CommandException(409, $"{shortfall.Reason}. {key} {where}");

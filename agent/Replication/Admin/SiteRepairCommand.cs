@@ -18,7 +18,7 @@ namespace Cheops.Agent.Replication.Admin;
 
 /// <summary><c>cheops replicants repair --site</c>: brings one site's replicas to the acknowledged state, from any site.</summary>
 /// <remarks>
-/// All replicants of the site are looked at first, several at a time. The wrong ones are then mended one after the other, as they were
+/// All replicants of the site are compared first, several at a time. The wrong ones are then repaired one after the other, as they were
 /// made: a resource needs older ones, and a service that counts its ids gives them in that order again.
 /// </remarks>
 internal sealed class SiteRepairCommand(
@@ -31,21 +31,21 @@ internal sealed class SiteRepairCommand(
     private const int PassesMax = 4;
 
     /// <summary>Most rounds without progress, a second apart, before replicas are reported as postponed.</summary>
-    private const int IdleLooksMax = 20;
+    private const int IdleRoundsMax = 20;
 
-    private sealed class Work(MendItem item)
+    private sealed class Work(RepairItem item)
     {
-        private static readonly MendResult None = new(MendState.Postponed, "");
+        private static readonly SiteRepairResult None = new(RepairState.Postponed, "");
 
-        public MendItem Item => item;
+        public RepairItem Item => item;
 
-        public MendResult Result { get; set; } = None;
+        public SiteRepairResult Result { get; set; } = None;
 
         public bool IsChecked => !ReferenceEquals(Result, None);
 
         public bool WasMissing { get; set; }
 
-        public bool IsMended => Result.State is MendState.Mended or MendState.Incomplete;
+        public bool IsRepaired => Result.State is RepairState.Repaired or RepairState.Incomplete;
     }
 
     /// <summary>Takes <c>site=SITE</c> and <c>service=…</c>; with a name, only that replicant.</summary>
@@ -57,14 +57,14 @@ internal sealed class SiteRepairCommand(
         var all = name is null ? await ListAsync(site, service, problems) : [new(ItemOf(finder.Find(name, service), site))];
         progress.Expect(all.Count);
         progress.Enter(Phase.Checking);
-        await LookAsync(all, progress.IsUnlimited, IsOver, work => RunAsync(work, MendMode.Look));
+        await CompareAsync(all, progress.IsUnlimited, IsOver, work => RunAsync(work, RepairMode.DryRun));
 
         progress.Enter(Phase.Sending, [site]);
-        var left = all.Where(static work => work.Result.State != MendState.Right).OrderBy(static work => work.Item.Rank).ToList();
+        var left = all.Where(static work => work.Result.State != RepairState.Right).OrderBy(static work => work.Item.Rank).ToList();
         for (var pass = 0; pass < PassesMax && left.Count > 0; pass++)
         {
-            await MendInOrderAsync(left.TakeWhile(_ => !IsOver()), site, work => RunAsync(work, MendMode.Command));
-            if (left.RemoveAll(static work => work.IsMended || work.Result.State == MendState.Right) == 0) break;
+            await RepairInOrderAsync(left.TakeWhile(_ => !IsOver()), site, work => RunAsync(work, RepairMode.Command));
+            if (left.RemoveAll(static work => work.IsRepaired || work.Result.State == RepairState.Right) == 0) break;
         }
 
         await checking.Reports.RefreshAsync();
@@ -78,12 +78,12 @@ internal sealed class SiteRepairCommand(
 
         bool IsOver() => deadline.Token.IsCancellationRequested || progress.IsAbandoned;
 
-        async Task RunAsync(Work work, MendMode mode)
+        async Task RunAsync(Work work, RepairMode mode)
         {
             await Scheduling.Yield();
-            work.Result = await checking.Mends.MendAsync(work.Item.Holder, work.Item.Key, site, mode, deadline.Token);
-            work.WasMissing |= work.Result.State == MendState.Missing;
-            if (work.IsMended || work.Result.State == MendState.Right) progress.Advance();
+            work.Result = await checking.Repairs.RepairAsync(work.Item.Holder, work.Item.Key, site, mode, deadline.Token);
+            work.WasMissing |= work.Result.State == RepairState.Missing;
+            if (work.IsRepaired || work.Result.State == RepairState.Right) progress.Advance();
         }
     }
 
@@ -93,14 +93,14 @@ internal sealed class SiteRepairCommand(
         var (source, record) = (request.Parameter("from"), finder.Find(name, request.Parameter("service")));
         if (!groups.Require(record).Sites.Contains(source)) return ApiRequests.NoMember(context.Site, source, groups.SitesOf(record.Group));
         progress.Enter(Phase.Waiting, [source]);
-        var (status, body) = await checking.Mends.RepairFromAsync(source, record.Key, request.Parameter("stuck") == "recreate");
+        var (status, body) = await checking.Repairs.RepairFromAsync(source, record.Key, request.Parameter("stuck") == "recreate");
         await checking.Reports.RefreshAsync();
         progress.IsUnfinished = status is 503 or 504;
         return new(status, status == 200 ? "application/json" : Problem.MediaType, body);
     }
 
     // A site that has just come back verifies its replicas first. A person who waits has time for that, as long as it advances.
-    private async Task LookAsync(List<Work> all, bool waits, Func<bool> isOver, Func<Work, Task> look)
+    private async Task CompareAsync(List<Work> all, bool waits, Func<bool> isOver, Func<Work, Task> compare)
     {
         var (left, idle) = (all, 0);
         while (true)
@@ -108,27 +108,27 @@ internal sealed class SiteRepairCommand(
             var unseen = new ConcurrentQueue<Work>(left);
             await Task.WhenAll(Enumerable.Range(0, ReplicaChecks.ConcurrentChecksMax).Select(async _ =>
             {
-                while (!isOver() && unseen.TryDequeue(out var work)) await look(work);
+                while (!isOver() && unseen.TryDequeue(out var work)) await compare(work);
             }));
 
-            var postponed = left.FindAll(static work => work.Result.State == MendState.Postponed);
+            var postponed = left.FindAll(static work => work.Result.State == RepairState.Postponed);
             (left, idle) = (postponed, postponed.Count < left.Count ? 0 : idle + 1);
-            if (!waits || left.Count == 0 || idle > IdleLooksMax || isOver()) return;
+            if (!waits || left.Count == 0 || idle > IdleRoundsMax || isOver()) return;
             await Task.Delay(TimeSpan.FromSeconds(1), context.Time, context.Closing);
         }
     }
 
-    private static async Task MendInOrderAsync(IEnumerable<Work> left, string site, Func<Work, Task> mend)
+    private static async Task RepairInOrderAsync(IEnumerable<Work> left, string site, Func<Work, Task> repair)
     {
         var lacking = new Dictionary<(string Service, string Path), ReplicantKey>();
         foreach (var work in left)
         {
             var key = work.Item.Key;
             if (LackingParentOf(key) is { } parent)
-                work.Result = new(MendState.Unmended, $"the resource belongs in {parent.DisplayPath()}, which {site} lacks");
+                work.Result = new(RepairState.Unrepaired, $"the resource belongs in {parent.DisplayPath()}, which {site} lacks");
             else
-                await mend(work);
-            if (work is { WasMissing: true, Result.State: MendState.Unmended }) lacking[(key.Service, key.ItemPath())] = key;
+                await repair(work);
+            if (work is { WasMissing: true, Result.State: RepairState.Unrepaired }) lacking[(key.Service, key.ItemPath())] = key;
         }
 
         ReplicantKey? LackingParentOf(ReplicantKey key)
@@ -142,7 +142,7 @@ internal sealed class SiteRepairCommand(
         }
     }
 
-    private MendItem ItemOf(ReplicantRecord record, string site)
+    private RepairItem ItemOf(ReplicantRecord record, string site)
     {
         if (!groups.Require(record).Sites.Contains(site))
             throw new CommandException(
@@ -160,7 +160,7 @@ internal sealed class SiteRepairCommand(
             throw new CommandException(503, $"{site} is down, so nothing was repaired. Retry when {site} is up") { IsTransient = true };
     }
 
-    // Any site may share replicants with the one that is mended, and a new machine knows of none.
+    // Any site may share replicants with the one that is repaired, and a new machine knows of none.
     private async Task<List<Work>> ListAsync(string site, string service, List<string> problems)
     {
         var (all, sites) = (new Dictionary<ReplicantKey, Work>(), context.Mesh.Sites.Where(one => context.IsUp(one.Name)).ToList());
@@ -171,13 +171,13 @@ internal sealed class SiteRepairCommand(
         string[] asked =
         [
             .. sites.Where(static one => one.IsSelf || one.Has(PeerFeature.Checks)).Select(static one => one.Name)
-                .OrderByDescending(one => one == site || members.Contains(one)).Take(MendCalls.AskedMax),
+                .OrderByDescending(one => one == site || members.Contains(one)).Take(RepairCalls.AskedMax),
         ];
         foreach (var holder in asked)
         {
             try
             {
-                foreach (var item in await checking.Mends.ListAsync(holder, site, service, asked)) all.TryAdd(item.Key, new(item));
+                foreach (var item in await checking.Repairs.ListAsync(holder, site, service, asked)) all.TryAdd(item.Key, new(item));
             }
             catch (IOException e)
             {
@@ -197,27 +197,27 @@ internal sealed class SiteRepairCommand(
     {
         Site = site,
         Checked = all.Count,
-        Repaired = all.Count(static work => work.IsMended),
-        Left = all.Count(static work => work.Result.State is not (MendState.Right or MendState.Mended)),
-        Replicants = all.Where(static work => work.Result.State != MendState.Right)
-            .OrderBy(static work => work.Result.State == MendState.Mended).ThenBy(static work => work.Item.Rank).Take(ListedMax)
+        Repaired = all.Count(static work => work.IsRepaired),
+        Left = all.Count(static work => work.Result.State is not (RepairState.Right or RepairState.Repaired)),
+        Replicants = all.Where(static work => work.Result.State != RepairState.Right)
+            .OrderBy(static work => work.Result.State == RepairState.Repaired).ThenBy(static work => work.Item.Rank).Take(ListedMax)
             .Select(static work => new MendedInfo
             {
                 Service = work.Item.Key.Service,
                 Path = work.Item.Key.DisplayPath(),
                 Result = WordFor(work.Result.State),
-                Detail = work.Result.State is MendState.Wrong or MendState.Missing
+                Detail = work.Result.State is RepairState.Wrong or RepairState.Missing
                     ? $"the resource {work.Result.Detail}. The time limit was reached: retry with --wait"
                     : work.Result.Detail,
             }),
         Problems = [.. problems],
     };
 
-    private static string WordFor(MendState state) => state switch
+    private static string WordFor(RepairState state) => state switch
     {
-        MendState.Mended => "repaired",
-        MendState.Incomplete => "incomplete",
-        MendState.Unmended => "unrepaired",
+        RepairState.Repaired => "repaired",
+        RepairState.Incomplete => "incomplete",
+        RepairState.Unrepaired => "unrepaired",
         _ => "postponed",
     };
 }

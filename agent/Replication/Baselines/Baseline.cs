@@ -21,8 +21,13 @@ internal enum WatchMarks : byte
     /// <summary>No user's request has named it. It comes from a copy or a comparison.</summary>
     Guessed = 8,
 
-    /// <summary>In a <see cref="SiteLook"/> only: it has left the baseline.</summary>
+    /// <summary>In a <see cref="SiteObservation"/> only: it has left the baseline.</summary>
     Moved = 16,
+
+    /// <summary>
+    /// In a <see cref="SiteObservation"/> only: the log vouches for <see cref="Moved"/>, or its absence (<see cref="LoggedFields"/>).
+    /// </summary>
+    Certain = 32,
 }
 
 /// <summary>A field of a baseline: its name, and the keyed hash of the values at and below it.</summary>
@@ -73,6 +78,7 @@ internal sealed record Baseline(ImmutableArray<WatchedField> Fields, byte[] Salt
             if (!leaf.LooksOwn && !leaf.IsAmong(hashes.ContainsKey)) moved.Add(leaf.Name);
         }
 
+        moved.UnionWith(now.Overwritten);
         return moved;
     }
 

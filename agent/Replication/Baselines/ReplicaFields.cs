@@ -61,6 +61,9 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
     /// <summary>Whether the kind says which fields are users', so that all of them are watched, and additions count.</summary>
     public bool AreAllUsers { get; init; }
 
+    /// <summary>The names of this site's own fields that have lost their values. They count as moved, whatever a baseline has.</summary>
+    public IReadOnlyCollection<uint> Overwritten { get; private init; } = [];
+
     public IReadOnlyCollection<Leaf> All => _leaves.Values;
 
     /// <summary>The names of the values that are a controller's, or are ignored for another reason. Their change is no drift.</summary>
@@ -115,6 +118,17 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
     /// <summary>The same read, in which some values are exempt.</summary>
     public ReplicaFields Exempting(HashSet<string> paths) =>
         new(All.Where(leaf => !paths.Contains(leaf.Path)), () => [.. Exempt, .. paths.Select(FieldNames.Of)]) { AreAllUsers = AreAllUsers };
+
+    /// <summary>The same read, in which some own fields differ from every other site's. Their values stay at this site.</summary>
+    public ReplicaFields WithOverwritten(List<string> paths, string site)
+    {
+        var marks = paths.Select(path => new Leaf(path, Field.Quote($"not the own value of {site}")));
+        return new(All.Where(leaf => !paths.Exists(path => FieldPointer.Overlap(leaf.Path, path))).Concat(marks), () => Exempt)
+        {
+            AreAllUsers = AreAllUsers,
+            Overwritten = paths.ConvertAll(FieldNames.Of),
+        };
+    }
 
     /// <summary>The first of some paths, for a person.</summary>
     public static string Display(IEnumerable<string> paths)

@@ -37,7 +37,7 @@ internal enum NoteMarks
     /// <summary>A client's write that was no operation has changed the replica.</summary>
     Touched = 256,
 
-    /// <summary>The last look could not read the replica.</summary>
+    /// <summary>The last observation could not read the replica.</summary>
     Unchecked = 512,
 
     /// <summary>A credential would let it.</summary>
@@ -46,7 +46,7 @@ internal enum NoteMarks
     /// <summary>The replicas have ended at all sites without an operation.</summary>
     Ended = 2048,
 
-    /// <summary>A client's write that was no operation has named the replica, and no look has shown yet what it did.</summary>
+    /// <summary>A client's write that was no operation has named the replica, and no observation has shown yet what it did.</summary>
     MaybeTouched = 4096,
 
     /// <summary>A user has written headers with it that the service keeps, and a copy does not send.</summary>
@@ -71,7 +71,7 @@ internal enum NoteMarks
 /// </remarks>
 internal sealed record ReplicaNote
 {
-    /// <summary>The marks that end when a look finds the replica as its baseline has it.</summary>
+    /// <summary>The marks that end when an observation finds the replica as its baseline has it.</summary>
     public const NoteMarks Doubts = NoteMarks.MaybeTouched | NoteMarks.MaybeActedOn;
 
     private const byte Format = 1;

@@ -2,39 +2,43 @@ using System.Collections.Immutable;
 
 namespace Cheops.Agent.Replication.Baselines;
 
-/// <summary>Compares the looks of a replicant's sites in the watched fields, and says which sites are wrong.</summary>
+/// <summary>Compares the observations of a replicant's sites in the watched fields, and says which sites are wrong.</summary>
 internal sealed class Verdict
 {
-    private readonly List<SiteLook> _present;
-    private readonly List<SiteLook> _readable;
+    private readonly List<SiteObservation> _present;
+    private readonly List<SiteObservation> _readable;
     private readonly Dictionary<string, ReplicaFields> _fields = [];
     private readonly Dictionary<string, HashSet<uint>> _moved = [];
     private readonly HashSet<uint> _unshared = [];
     private readonly List<Leaf> _differing;
 
-    /// <param name="looks">The looks of the sites whose replicas are present or gone, in the order of the sites.</param>
-    public Verdict(IReadOnlyList<SiteLook> looks)
+    /// <param name="all">The observations of the sites whose replicas are present or gone, in the order of the sites.</param>
+    /// <param name="isBesideChanges">
+    /// Whether changes are under way. Only a field counts then that has certainly moved at one site, and certainly not at another.
+    /// </param>
+    public Verdict(IReadOnlyList<SiteObservation> all, bool isBesideChanges = false)
     {
-        _present = [.. looks.Where(static look => look.State == LookState.Present)];
-        _readable = _present.FindAll(static look => !look.Has(LookMarks.Bulky));
-        IsWritten = _readable.Exists(static look => look.Has(LookMarks.Written));
+        _present = [.. all.Where(static site => site.State == ObservedState.Present)];
+        _readable = _present.FindAll(static site => !site.Has(ObservationMarks.Bulky));
+        IsWritten = _readable.Exists(static site => site.Has(ObservationMarks.Written));
         var exempt = new HashSet<uint>();
-        foreach (var look in _readable)
+        foreach (var site in _readable)
         {
-            (_fields[look.Site], _moved[look.Site]) = (new(look.Leaves), look.Names(WatchMarks.Moved));
+            (_fields[site.Site], _moved[site.Site]) = (new(site.Leaves), site.Names(WatchMarks.Moved));
             Watched.UnionWith(
-                look.Watched.Where(one => !IsWritten || (one.Marks & WatchMarks.Guessed) == 0).Select(static one => one.Name));
-            _unshared.UnionWith(look.Names(WatchMarks.Unshared));
-            exempt.UnionWith(look.Exempt);
+                site.Watched.Where(one => !IsWritten || (one.Marks & WatchMarks.Guessed) == 0).Select(static one => one.Name));
+            _unshared.UnionWith(site.Names(WatchMarks.Unshared));
+            exempt.UnionWith(site.Exempt);
         }
 
-        _differing = [.. _readable.SelectMany(static look => look.Leaves).DistinctBy(static leaf => leaf.Path)
+        _differing = [.. _readable.SelectMany(static site => site.Leaves).DistinctBy(static leaf => leaf.Path)
             .Where(leaf => leaf.IsAmong(Watched.Contains) && !exempt.Contains(leaf.Name))
-            .Where(leaf => _readable.Exists(look => Differ(look, _readable[0], leaf)))
+            .Where(leaf => _readable.Exists(site => Differ(site, _readable[0], leaf)))
+            .Where(leaf => !isBesideChanges || HasMovedAtSome(leaf))
             .OrderBy(static leaf => leaf.Path, StringComparer.Ordinal)];
-        ImmutableArray<string> gone = [.. looks.Where(static look => look.State == LookState.Gone).Select(static look => look.Site)];
-        if (_present.Count == 0 || (gone.IsEmpty && _differing.Count == 0)) Right = [.. _present.Select(static look => look.Site)];
-        else Finding = Judge(gone, looks.FirstOrDefault(IsTouched));
+        ImmutableArray<string> gone = [.. all.Where(static site => site.State == ObservedState.Gone).Select(static site => site.Site)];
+        if (_present.Count == 0 || (gone.IsEmpty && _differing.Count == 0)) Right = [.. _present.Select(static site => site.Site)];
+        else Finding = Judge(gone, all.FirstOrDefault(IsTouched));
     }
 
     /// <summary>Null when the replicas are equal, or are all gone.</summary>
@@ -86,46 +90,54 @@ internal sealed class Verdict
     private bool IsGivenUp(WatchedField moved, ReplicaFields now) => now.PathOf(moved.Name) is null || _unshared.Contains(moved.Name)
         || (!now.AreAllUsers && !moved.Has(WatchMarks.Latest) && HasMovedEverywhere(moved.Name));
 
-    private bool HasMovedEverywhere(uint name) => _readable.Count > 1 && _readable.TrueForAll(look =>
-        look.Has(LookMarks.Trusted) && (_moved[look.Site].Contains(name) || look.Watched.All(one => one.Name != name)));
+    private bool HasMovedEverywhere(uint name) => _readable.Count > 1 && _readable.TrueForAll(site =>
+        site.Has(ObservationMarks.Trusted) && (_moved[site.Site].Contains(name) || site.Watched.All(one => one.Name != name)));
 
     // A write that has left its site's replica as it was explains nothing.
-    private static bool IsTouched(SiteLook look) =>
-        look.Has(LookMarks.Touched) && (look.State == LookState.Gone || look.HasMoved || !look.Has(LookMarks.Trusted));
+    private static bool IsTouched(SiteObservation site) =>
+        site.Has(ObservationMarks.Touched) && (site.State == ObservedState.Gone || site.HasMoved || !site.Has(ObservationMarks.Trusted));
 
-    private Finding Judge(ImmutableArray<string> gone, SiteLook? touched)
+    private Finding Judge(ImmutableArray<string> gone, SiteObservation? touched)
     {
-        var right = _present.FindAll(static look => look.Has(LookMarks.Leads));
+        var right = _present.FindAll(static site => site.Has(ObservationMarks.Leads));
         if (right.Count != 1) right = _present.FindAll(IsRight);
 
         // A baseline that may be out of date still serves against sites that are known to be wrong.
-        if (right.Count == 0 && _present.Exists(IsKnownWrong)) right = _present.FindAll(look => !IsKnownWrong(look) && !HasMoved(look));
-        var hasCulprit = touched is null && right.Count > 0 && right.TrueForAll(look => !Differ(look, right[0]));
-        var other = hasCulprit ? right[0] : _present.Find(look => look.Site != touched?.Site) ?? _present[0];
-        if (hasCulprit) Right = [.. _present.Where(look => !Differ(look, other)).Select(static look => look.Site)];
-        ImmutableArray<string> differing = [.. _present.Where(look => Differ(look, other)).Select(static look => look.Site)];
+        if (right.Count == 0 && _present.Exists(IsKnownWrong)) right = _present.FindAll(site => !IsKnownWrong(site) && !HasMoved(site));
+        var hasCulprit = touched is null && right.Count > 0 && right.TrueForAll(site => !Differ(site, right[0]));
+        var other = hasCulprit ? right[0] : _present.Find(site => site.Site != touched?.Site) ?? _present[0];
+        if (hasCulprit) Right = [.. _present.Where(site => !Differ(site, other)).Select(static site => site.Site)];
+        ImmutableArray<string> differing = [.. _present.Where(site => Differ(site, other)).Select(static site => site.Site)];
         return new(gone, differing, ReplicaFields.Display(Paths), hasCulprit) { ChangedAt = touched?.Site ?? "", Other = other.Site };
     }
 
     // What has moved at all sites alike takes nothing from a site. The only replica that is left has no other to show that.
-    private bool IsRight(SiteLook look) => _differing.Count > 0
-        ? look.Has(LookMarks.Trusted) && !HasMoved(look)
-        : !look.Has(LookMarks.Incomplete) && (_readable.Count > 1 || !look.HasMoved);
+    private bool IsRight(SiteObservation site) => _differing.Count > 0
+        ? _differing.TrueForAll(leaf => IsCertain(site, leaf)) && !HasMoved(site)
+        : !site.Has(ObservationMarks.Incomplete) && (_readable.Count > 1 || !site.HasMoved);
 
-    private bool IsKnownWrong(SiteLook look) => look.Has(LookMarks.Incomplete) || (look.Has(LookMarks.Trusted) && HasMoved(look));
+    private bool IsKnownWrong(SiteObservation site) =>
+        site.Has(ObservationMarks.Incomplete) || _differing.Exists(leaf => IsCertain(site, leaf) && HasMoved(site, leaf));
 
-    private bool HasMoved(SiteLook look) => _differing.Exists(leaf => HasMoved(look, leaf));
+    private bool HasMovedAtSome(Leaf leaf) =>
+        _readable.Where(site => IsCertain(site, leaf)).Select(site => HasMoved(site, leaf)).Distinct().Count() > 1;
 
-    private bool HasMoved(SiteLook look, Leaf leaf) => _moved.TryGetValue(look.Site, out var moved) && leaf.IsAmong(moved.Contains);
+    // Whether a site knows the acknowledged value: by its baseline, or while that is unsure by the log.
+    private static bool IsCertain(SiteObservation site, Leaf leaf) => site.Has(ObservationMarks.Trusted)
+        || leaf.IsAmong(name => site.Watched.Any(one => one.Name == name && (one.Marks & WatchMarks.Certain) != 0));
 
-    private bool Differ(SiteLook one, SiteLook other) =>
+    private bool HasMoved(SiteObservation site) => _differing.Exists(leaf => HasMoved(site, leaf));
+
+    private bool HasMoved(SiteObservation site, Leaf leaf) => _moved.TryGetValue(site.Site, out var moved) && leaf.IsAmong(moved.Contains);
+
+    private bool Differ(SiteObservation one, SiteObservation other) =>
         _fields.ContainsKey(one.Site) && _fields.ContainsKey(other.Site) && _differing.Exists(leaf => Differ(one, other, leaf));
 
     // Where each service has its own value, a site can only say whether that has changed.
-    private bool Differ(SiteLook one, SiteLook other, Leaf leaf) =>
+    private bool Differ(SiteObservation one, SiteObservation other, Leaf leaf) =>
         _fields[one.Site][leaf.Path]?.Content != _fields[other.Site][leaf.Path]?.Content
         && (!leaf.IsAmong(_unshared.Contains)
             || (HasMoved(one, leaf) != HasMoved(other, leaf) && Watches(one, leaf) && Watches(other, leaf)));
 
-    private static bool Watches(SiteLook look, Leaf leaf) => leaf.IsAmong(name => look.Watched.Any(one => one.Name == name));
+    private static bool Watches(SiteObservation site, Leaf leaf) => leaf.IsAmong(name => site.Watched.Any(one => one.Name == name));
 }

@@ -62,6 +62,18 @@ internal sealed class WrittenFields
     public static string ContentOf(ReadOnlySpan<byte> bytes) =>
         Field.Quote(Convert.ToBase64String(SHA256.HashData(JsonTree.TryParse(bytes) is { } json ? JsonTree.BytesOf(json) : bytes)));
 
+    /// <summary>Adds the fields that a request sets by their own path, as <c>PUT /items/tea/price</c> does with a bare value.</summary>
+    /// <param name="below">The request's path below its item; empty for none.</param>
+    public void NameByPath(string below)
+    {
+        if (below.Length < 2 || _written.Keys.Any(path => _after[path] is not null)) return;
+
+        // A service may show the item in a wrapper.
+        var named = _after.All.Where(leaf => FieldPointer.IsWithin(leaf.Path, below)).ToList();
+        if (named.Count == 0) named = [.. _after.All.Where(leaf => leaf.Path[Math.Max(0, leaf.Path.IndexOf('/', 1))..] == below)];
+        foreach (var leaf in named.Where(static leaf => leaf.LooksWritten)) _written[leaf.Path] = leaf.Shown;
+    }
+
     public bool Names(string path) =>
         _written.ContainsKey(path) || (_cleared.Count > 0 && FieldNames.Covering(path, _cleared.Contains) is not null);
 

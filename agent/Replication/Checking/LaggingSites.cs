@@ -12,7 +12,7 @@ namespace Cheops.Agent.Replication.Checking;
 internal sealed class LaggingSites(ReplicationContext context, GroupRegistry groups)
 {
     /// <summary>An operation that is younger cannot have caused a suspicion that has stood for five seconds.</summary>
-    private const int AgeMinMs = 3_000;
+    public const int AgeMinMs = 3_000;
 
     /// <summary>How long a site's lag behind a deletion keeps a finding back. After that the lag has an alert of its own.</summary>
     private const int DeletionPatienceMs = 300_000;

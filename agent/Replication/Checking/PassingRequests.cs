@@ -18,19 +18,19 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Agent.Replication.Checking;
 
 /// <summary>
-/// Watches the requests that are no operations. It enters broad writes into <see cref="BroadWrites"/>. It has a replica looked at when a
+/// Watches the requests that are no operations. It enters broad writes into <see cref="BroadWrites"/>. It has a replica observed when a
 /// request gets a 404 for it, or when a write holds its id, and warns the client if that write has changed it at this site alone.
 /// </summary>
 internal sealed class PassingRequests(
-    ReplicationContext context, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, Suspicions suspicions,
+    ReplicationContext context, ResourceIndex index, LocalInstance instance, LocalObserver observer, Reconciler reconciler,
     RunningCreates creates, WriteReach reach) : IPassingRequests
 {
-    /// <summary>Most replicas that are looked at for one write.</summary>
+    /// <summary>Most replicas that are read for one write.</summary>
     private const int NamedMax = 8;
 
     private readonly Lock _gate = new();
     private long _secondAt;
-    private int _looks;
+    private int _reads;
 
     /// <inheritdoc/>
     /// <remarks>A write that has stopped waiting for a create counts too, since the index cannot tell yet what it changes.</remarks>
@@ -47,7 +47,7 @@ internal sealed class PassingRequests(
     /// <inheritdoc/>
     public async ValueTask<Call> SendBroadAsync(PlannedRequest request, Func<PlannedRequest, ValueTask<Call>> send)
     {
-        using var write = await looks.Writes.BeginAsync(request.Service, NameOf(request));
+        using var write = await observer.Writes.BeginAsync(request.Service, NameOf(request));
         if (write.IsBesideRepair)
             Warn(request, $"an automatic repair at {context.Site} was running beside this request, and may undo it. Check its result");
         var call = await send(request);
@@ -66,7 +66,7 @@ internal sealed class PassingRequests(
         var (examined, named) = (request, new NamedIds(index.Store.Hints, request));
         return (named.Watch(request), () =>
             named.All() is var ids && (ids.Count > 0 || DeletesCollection(examined))
-                ? new(LookAsync(examined, ids, named.InPath))
+                ? new(ObserveNamedAsync(examined, ids, named.InPath))
                 : default);
     }
 
@@ -82,10 +82,10 @@ internal sealed class PassingRequests(
     {
         var (made, isRunning) = await creates.FindMetAsync(request.Service, request.Exchange.ResourcePath.ToArray(), created);
         if (made is null && !isRunning) return;
-        using (var write = await looks.Writes.BeginAsync(request.Service, NameOf(request))) write.End = WriteEnd.Executed;
+        using (var write = await observer.Writes.BeginAsync(request.Service, NameOf(request))) write.End = WriteEnd.Executed;
         if (made is { } key)
         {
-            suspicions.Raise(key);
+            reconciler.Compare(key);
             WarnAlone($"just as {key.DisplayPath()} was replicated here. Retry the request");
         }
         else
@@ -101,7 +101,7 @@ internal sealed class PassingRequests(
     public void SeeNotFound(in PlannedRequest request)
     {
         if (request.Question is null && index.MayName(request.Service, request.Exchange.ResourcePath) && TryCount())
-            _ = LookAfterNotFoundAsync(request.Service, request.Exchange.ResourcePath.ToArray()).IgnoringErrors();
+            _ = ObserveAfterNotFoundAsync(request.Service, request.Exchange.ResourcePath.ToArray()).IgnoringErrors();
     }
 
     private static string NameOf(in PlannedRequest request) =>
@@ -132,31 +132,27 @@ internal sealed class PassingRequests(
     private bool DeletesCollection(in PlannedRequest request) => request.Exchange.Request.Method == HttpMethod.Delete
         && index.MayBeCollection(request.Service, request.Exchange.Path.TrimEnd((byte)'/'));
 
-    // These looks share the rate of a fast round, so that clients cannot multiply the load on a service.
+    // These reads share the rate of a fast round, so that clients cannot multiply the load on a service.
     private bool TryCount()
     {
         lock (_gate)
         {
-            if (context.Time.GetElapsedTime(_secondAt).TotalSeconds >= 1) (_secondAt, _looks) = (context.Time.GetTimestamp(), 0);
-            return ++_looks <= ReplicaSweep.FastBatchSize;
+            if (context.Time.GetElapsedTime(_secondAt).TotalSeconds >= 1) (_secondAt, _reads) = (context.Time.GetTimestamp(), 0);
+            return ++_reads <= ReplicaSweep.FastBatchSize;
         }
     }
 
-    private async Task LookAfterNotFoundAsync(string service, byte[] path)
+    private async Task ObserveAfterNotFoundAsync(string service, byte[] path)
     {
         await Scheduling.Yield();
-        if (index.Find(service, path)?.Record is { } record && index.Notes.Of(record).Finding is null
-            && await looks.LookAsync(record.Key, isForVerdict: false) is { IsSuspect: true })
-        {
-            suspicions.Raise(record.Key);
-        }
+        if (index.Find(service, path)?.Record is { } record && index.Notes.Of(record).Finding is null) reconciler.Observe(record.Key);
     }
 
-    private async Task LookAsync(PlannedRequest request, List<string> ids, List<string> inPath)
+    private async Task ObserveNamedAsync(PlannedRequest request, List<string> ids, List<string> inPath)
     {
         await Scheduling.Yield();
         using var deadline = context.DeadlineIn(Timeouts.UnrecognizedLookMs, context.Closing);
-        var (isDeletion, looksLeft) = (request.Exchange.Request.Method == HttpMethod.Delete, NamedMax);
+        var (isDeletion, readsLeft) = (request.Exchange.Request.Method == HttpMethod.Delete, NamedMax);
         var named = from id in ids
                     from collection in index.Store.Hints.CollectionsWith(request.Service, id)
                     select (Record: index.Store.AtItem(request.Service, IndexKeys.ItemPath(new(request.Service, collection, id), id)),
@@ -168,13 +164,13 @@ internal sealed class PassingRequests(
         foreach (var (record, isDeleted) in all)
         {
             if (record is not { IsTerminating: false, LocalIds.Count: > 1 } || !record.LocalIds.ContainsKey(context.Site)) continue;
-            var look = looksLeft-- > 0 && !deadline.Token.IsCancellationRequested && TryCount()
-                ? LookAsUserAsync(request, record, isDeleted, deadline.Token)
+            var reading = readsLeft-- > 0 && !deadline.Token.IsCancellationRequested && TryCount()
+                ? ObserveAsUserAsync(request, record, isDeleted, deadline.Token)
                 : Task.FromResult(false);
-            await look.IgnoringErrors();
+            await reading.IgnoringErrors();
 
-            // The write is done, and the sweep will look.
-            if (!look.IsCompletedSuccessfully || !await look)
+            // The write is done, and the sweep will read the replica.
+            if (!reading.IsCompletedSuccessfully || !await reading)
                 index.Notes.Edit(record.Key, static note => note.With(NoteMarks.MaybeTouched));
         }
     }
@@ -185,33 +181,34 @@ internal sealed class PassingRequests(
         if (request.Exchange.Request.Method != HttpMethod.Post) return;
         var collection = index.AddressOf(request.Service, request.Exchange.ResourcePath.TrimEnd((byte)'/'));
         if (!named.Any(record => record is not null && index.CollectionAddressOf(record.Key) == collection)) return;
-        using var write = await looks.Writes.BeginAsync(request.Service, NameOf(request));
+        using var write = await observer.Writes.BeginAsync(request.Service, NameOf(request));
         write.End = WriteEnd.Executed;
     }
 
     // False when it is not known what the write has done.
-    private async Task<bool> LookAsUserAsync(PlannedRequest request, ReplicantRecord record, bool isDeleted, CancellationToken cancellation)
+    private async Task<bool> ObserveAsUserAsync(
+        PlannedRequest request, ReplicantRecord record, bool isDeleted, CancellationToken cancellation)
     {
         using var documents = context.Documents.OpenUnlessWithin();
-        using var visit = looks.Activity.Look(record.Key);
+        using var visit = observer.Activity.Observe(record.Key);
         var (note, site) = (index.Notes.Of(record), context.Site);
         if (note.Has(NoteMarks.Ended) || note.Finding is { ChangedAt: "", Cause: "" } || note.LacksEffect) return true;
         if (note.Has(NoteMarks.Unsure)) return false;
-        var sight = await ReadAsUserAsync(request, record, note.Has(NoteMarks.Bulky), cancellation);
+        var read = await ReadAsUserAsync(request, record, note.Has(NoteMarks.Bulky), cancellation);
 
         // Another user may see less of a replica, or nothing.
         var seesAll = note.Has(NoteMarks.Open) || request.User is not null;
-        var moved = sight.Fields is { } fields
-            ? looks.Viewer.BaselineOf(record.Key, note).MovedIn(fields).Select(fields.PathOf).ToList()
+        var moved = read.Fields is { } fields
+            ? observer.Viewer.BaselineOf(record.Key, note).MovedIn(fields).Select(fields.PathOf).ToList()
             : [];
         if (!seesAll) moved.RemoveAll(static path => path is null);
-        var isGone = sight.State == LookState.Gone && (seesAll || isDeleted);
-        if (visit.IsCrossed || (!isGone && !looks.IsTrusted(new(sight.State, record, note)))) return false;
-        if (moved.Count == 0 && !isGone) return sight.State == LookState.Present;
+        var isGone = read.State == ObservedState.Gone && (seesAll || isDeleted);
+        if (visit.IsCrossed || (!isGone && !observer.IsTrusted(new(read.State, record, note)))) return false;
+        if (moved.Count == 0 && !isGone) return read.State == ObservedState.Present;
 
         var what = isGone ? "" : ReplicaFields.Display(moved.Select(static path => path ?? "").Order(StringComparer.Ordinal));
         index.Notes.Edit(record.Key, stored => stored.With(NoteMarks.Touched) with { Suspected = what });
-        suspicions.Raise(record.Key);
+        reconciler.Compare(record.Key);
         var text = $"this request was executed only at {site}, where the replicant {record.Key.DisplayPath()} "
             + $"{(isGone ? "is now missing" : $"has changed in {what}")}. Only a request to the replicant's own path reaches all its sites";
         Warn(request, text);
@@ -219,13 +216,14 @@ internal sealed class PassingRequests(
     }
 
     // The client may act in another tenant than the replica's. A replica of 0.3.0 has none on record, and may be in the client's.
-    private async Task<Sight> ReadAsUserAsync(PlannedRequest request, ReplicantRecord record, bool isBulky, CancellationToken cancellation)
+    private async Task<WatchedRead> ReadAsUserAsync(
+        PlannedRequest request, ReplicantRecord record, bool isBulky, CancellationToken cancellation)
     {
         var client = instance.Operations.Read(Principal.ClientOf(request, [context.Site], instance.Credentials), record);
         var reader = instance.Tenants.InTenantOf(record.Key, client);
-        var sight = await looks.Viewer.ReadAsync(record, reader, isBulky, cancellation);
-        return sight.State == LookState.Present || reader.DecodedHeaders.Tenant.Length > 0 || ReferenceEquals(reader, client)
-            ? sight
-            : await looks.Viewer.ReadAsync(record, client, isBulky, cancellation);
+        var read = await observer.Viewer.ReadAsync(record, reader, isBulky, cancellation);
+        return read.State == ObservedState.Present || reader.DecodedHeaders.Tenant.Length > 0 || ReferenceEquals(reader, client)
+            ? read
+            : await observer.Viewer.ReadAsync(record, client, isBulky, cancellation);
     }
 }

@@ -12,7 +12,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Checking;
 
 /// <summary>
-/// Looks at every replica of this site, over and over: one batch a minute for each service. After a start of the agent or a service, and
+/// Observes every replica of this site, over and over: one batch a minute for each service. After a start of the agent or a service, and
 /// after a new finding, one whole round is fast. A replica that equals its baseline costs no traffic between sites.
 /// </summary>
 /// <remarks>
@@ -23,10 +23,10 @@ namespace Cheops.Agent.Replication.Checking;
 /// </remarks>
 internal sealed class ReplicaSweep
 {
-    /// <summary>Looks in a minute's batch.</summary>
+    /// <summary>Observations in a minute's batch.</summary>
     public const int BatchSize = 60;
 
-    /// <summary>Looks in each second of a fast round.</summary>
+    /// <summary>Observations in each second of a fast round.</summary>
     public const int FastBatchSize = 10;
 
     /// <summary>The replicants that changed last, with which each batch begins. A restored backup lacks their changes.</summary>
@@ -38,12 +38,10 @@ internal sealed class ReplicaSweep
     private readonly ReplicationContext _context;
     private readonly GroupRegistry _groups;
     private readonly ResourceIndex _index;
-    private readonly ReplicaLooks _looks;
-    private readonly Suspicions _suspicions;
+    private readonly Reconciler _reconciler;
     private readonly RecentChanges _recent;
     private readonly Func<string, DriftMode> _modeOf;
     private readonly WorkQueue<string> _queue;
-    private readonly WorkQueue<ReplicantKey> _overdue;
     private readonly ConcurrentDictionary<string, Service> _services = new(StringComparer.Ordinal);
 
     // The sites that were removed from a group, and are up.
@@ -73,27 +71,28 @@ internal sealed class ReplicaSweep
     }
 
     public ReplicaSweep(
-        ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaLooks looks, ReplicaJudge judge,
-        Suspicions suspicions, RecentChanges recent, Func<string, DriftMode> modeOf)
+        ReplicationContext context, GroupRegistry groups, ResourceIndex index, Reconciler reconciler, RecentChanges recent,
+        Func<string, DriftMode> modeOf)
     {
-        (_context, _groups, _index, _looks, _suspicions, _recent, _modeOf) = (context, groups, index, looks, suspicions, recent, modeOf);
+        _context = context;
+        _groups = groups;
+        _index = index;
+        _reconciler = reconciler;
+        _recent = recent;
+        _modeOf = modeOf;
         _queue = context.NewQueue<string>(RunAsync, Backoff.Constant(Bounds.SamplePauseMs), isConcurrent: true);
-        _overdue = context.NewQueue<ReplicantKey>(LookOutOfTurnAsync, Backoff.Constant(Bounds.SamplePauseMs));
-        context.Events.Subscribe<RequestOverdue>(overdue => _overdue.Add(overdue.Key));
-        judge.Found += (key, finding) =>
+        context.Events.Subscribe<FindingMade>(made =>
         {
-            if (!_services.TryGetValue(key.Service, out var service) || service.IsFast) return;
-            if (!finding.Sites.Contains(context.Site) && IsChecking(key)) return;
+            if (!_services.TryGetValue(made.Key.Service, out var service) || service.IsFast) return;
+            if (!made.Finding.Sites.Contains(context.Site) && IsChecking(made.Key)) return;
+
             service.ComparesAll = true;
-            Hurry(key.Service);
-        };
+            Hurry(made.Key.Service);
+        });
     }
 
     /// <summary>The round of each service that is swept.</summary>
     public IEnumerable<SweepRound> Rounds => _services.Values.Select(static service => service.Round);
-
-    /// <summary>Takes each look at a fleet's resource, with whether it is suspect.</summary>
-    public Action<ReplicantRecord, bool> LookedAtFleet { get; set; } = static (_, _) => { };
 
     public void Tick()
     {
@@ -117,10 +116,9 @@ internal sealed class ReplicaSweep
         }
 
         _queue.Tick();
-        _overdue.Tick();
     }
 
-    /// <summary>Whether the agent has started with replicants. Those that it has got since were looked at by their operations.</summary>
+    /// <summary>Whether the agent has started with replicants. Those that it has got since were checked by their operations.</summary>
     public bool HadReplicants { private get; init; }
 
     private void Hurry(string name)
@@ -149,36 +147,31 @@ internal sealed class ReplicaSweep
         var service = _services[name];
         if (service.IsDown || !_index.Any) return WorkResult.Retry;
         if (service.IsHurried) service.Round.Restart();
-        (service.IsFast, service.IsHurried) = (service.IsFast || service.IsHurried, false);
+        service.IsFast |= service.IsHurried;
+        service.IsHurried = false;
         var isHourly = !service.IsFast && _context.Time.GetElapsedTime(service.HourlyAt).TotalMilliseconds >= Bounds.RestTalkMs;
         if (isHourly) service.HourlyAt = _context.Time.GetTimestamp();
 
-        var first = service.IsFast ? [] : await LookAtFirstAsync(name, service, isHourly);
+        var first = service.IsFast ? [] : await ObserveFirstAsync(name, service, isHourly);
         for (var left = service.IsFast ? FastBatchSize : BatchSize - first.Count; left > 0; left--)
         {
             if (service.Round.Next() is not { } key)
             {
-                (service.IsFast, service.ComparesAll) = (false, service.IsHurried && service.ComparesAll);
+                service.IsFast = false;
+                service.ComparesAll &= service.IsHurried;
                 break;
             }
 
             // After a start, what changed last is not known. The first of a batch stand in for it.
             var isSample = service.ComparesAll || (isHourly && first.Count == 0 && left > BatchSize - LatestMax);
             if (first.Contains(key)) left++;
-            else if (!await LookAtAsync(key, isSample, isHourly)) service.Round.Miss();
+            else if (!await ObserveAsync(key, isSample, isHourly)) service.Round.Miss();
         }
 
         return service.IsFast ? WorkResult.Poll : WorkResult.Retry;
     }
 
-    private async Task<WorkResult> LookOutOfTurnAsync(ReplicantKey key)
-    {
-        await Scheduling.Yield();
-        if (_services.GetValueOrDefault(key.Service) is { IsDown: false }) await LookAtAsync(key, isSample: false, isHourly: false);
-        return WorkResult.Done;
-    }
-
-    private async Task<HashSet<ReplicantKey>> LookAtFirstAsync(string name, Service service, bool isHourly)
+    private async Task<HashSet<ReplicantKey>> ObserveFirstAsync(string name, Service service, bool isHourly)
     {
         var latest = _recent.Newest(name, LatestMax);
         var digest = new HashCode();
@@ -186,48 +179,19 @@ internal sealed class ReplicaSweep
         foreach (var site in _context.Mesh.Sites.Where(static site => !site.Has(PeerFeature.Checks))) digest.Add(site.Digests.Samples);
         var isSample = isHourly || service.Sampled != digest.ToHashCode();
         service.Sampled = digest.ToHashCode();
-        foreach (var key in latest) await LookAtAsync(key, isSample, isHourly);
+        foreach (var key in latest) await ObserveAsync(key, isSample, isHourly);
 
         var findings = Array.FindAll(_index.Notes.Tally.Examples(), one => one.Key.Service == name);
-        var looked = new HashSet<ReplicantKey>(latest);
+        var observed = new HashSet<ReplicantKey>(latest);
         for (var left = Math.Min(findings.Length, FindingsMax); left > 0; left--)
         {
             var key = findings[service.NextFinding = (service.NextFinding + 1) % findings.Length].Key;
-            if (looked.Add(key)) await LookAtAsync(key, isSample: false, isHourly);
+            if (observed.Add(key)) await ObserveAsync(key, isSample: false, isHourly);
         }
 
-        return looked;
+        return observed;
     }
 
-    // False when the replica counts neither as checked nor as unchecked. One with an operation under way is checked by that.
-    private async Task<bool> LookAtAsync(ReplicantKey key, bool isSample, bool isHourly)
-    {
-        if (_index.Find(key) is { Operator: Operation.OfFleet } ofFleet)
-        {
-            LookedAtFleet(ofFleet, await _looks.IsSuspectInFleetAsync(ofFleet));
-            return true;
-        }
-
-        var look = await _looks.LookAsync(key, isForVerdict: false);
-        if (look is { State: not (LookState.Busy or LookState.Unknown) }) Suspect(look, isSample, isHourly);
-
-        // Another site may show that the 404 hides nothing. That is asked once, since the answer may be no.
-        if (look is { State: LookState.Unreadable, IsAnonymous: true, Note.HasBaseline: false } && _services[key.Service].IsFast)
-            _suspicions.Raise(key);
-        return look?.State != LookState.Unknown || look.Note.Has(NoteMarks.Unchecked);
-    }
-
-    private void Suspect(Look look, bool isSample, bool isHourly)
-    {
-        var (key, note, sites) = (look.Record.Key, look.Note, _groups.SitesOf(look.Record.Group));
-        if (note.Finding is not null) _index.Notes.Recall(look.Record);
-        var isNews = look.IsSuspect != (note.Finding?.Sites.Contains(_context.Site) == true) && !note.Has(NoteMarks.Unsure);
-        var isRoutine = note.Finding is not null || look.IsSuspect || sites.Intersect(_returned).Any()
-            || (_context.AreAllChecking(sites) ? NeedsBaseline(look) : isSample);
-        if (isNews && look.IsSuspect) _suspicions.Raise(key);
-        else if (isNews || (isRoutine && (isHourly || !_context.Mesh.Sites.Any(site => site.IsMetered && sites.Contains(site.Name)))))
-            _suspicions.Raise(key, note.Finding is null ? Suspicions.PauseMs : 0);
-    }
-
-    private bool NeedsBaseline(Look look) => look.State == LookState.Present && (!look.Note.HasBaseline || _looks.IsOutdated(look));
+    private Task<bool> ObserveAsync(ReplicantKey key, bool isSample, bool isHourly) => _reconciler.ObserveAsync(
+        key, new() { IsSample = isSample, IsHourly = isHourly, IsFast = _services[key.Service].IsFast, Returned = _returned });
 }

@@ -14,42 +14,31 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Checking;
 
-/// <summary>The parts by which a site checks and mends its replicas, composed.</summary>
+/// <summary>The parts by which a site checks and repairs its replicas, composed.</summary>
 internal sealed class SiteChecking
 {
+    private readonly CheckingParts _parts;
     private readonly ReplicationContext _context;
-    private readonly ReplicaNotes _notes;
-    private readonly Suspicions _suspicions;
 
-    public SiteChecking(
-        ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaLooks looks,
-        ReplicaChecks checks, RecentChanges recent, RepairOutcomes outcomes, RunningCreates creates, WriteReach reach,
-        Func<string, DriftMode> modeOf)
+    public SiteChecking(CheckingParts parts)
     {
-        (_context, _notes) = (context, index.Notes);
-        Looks = new(context, groups, index, looks);
-        Judge = new(context, groups, index.Notes, looks, Looks, checks, instance.Operations.Random);
-        checks.FindEqual = FindEqualAsync;
-        _suspicions = new(context, index.Notes, Judge);
-        Sweep = new(context, groups, index, looks, Judge, _suspicions, recent, modeOf) { HadReplicants = index.Any };
-        LeftOut = new(context, groups, index);
-        Reports = new(context, groups, index.Notes, LeftOut);
-        GivenUp = new(context, groups, index, checks);
-        Mender = new(context, groups, index, Judge, outcomes, checks, GivenUp);
-        Mends = new(context, groups, index, Mender);
-        SelfRepair = new(context, index.Notes, looks.Writes, Mends, modeOf);
-        Passing = new(context, index, instance, looks, _suspicions, creates, reach);
-
-        // Whoever compares all fields may see a difference first, or its end.
-        checks.Checked = (key, found) =>
-        {
-            if (Array.Exists(found, static check => check.IsWrong) != index.Notes.Tally.HasExample(key)) _suspicions.Raise(key);
-        };
+        _parts = parts;
+        var context = _context = parts.Context;
+        context.Events.Subscribe<FindingMade>(new FindingLog(context).Log);
+        LeftOut = new(context, parts.Groups, parts.Index);
+        Reports = new(context, parts.Groups, parts.Index.Notes, LeftOut);
+        GivenUp = new(context, parts.Groups, parts.Index, parts.Comparison);
+        Repairs = new(context, parts.Groups, parts.Index, new(parts, GivenUp));
+        Automatic = new(parts, Repairs);
+        Reconciler = new(parts, [Automatic, GivenUp, .. parts.RefusalSteps]);
+        Sweep = new(context, parts.Groups, parts.Index, Reconciler, parts.Recent, parts.DriftOf) { HadReplicants = parts.Index.Any };
+        Passing = new(context, parts.Index, parts.Instance, parts.Observer, Reconciler, parts.Creates, parts.Reach);
+        Services = [new VerdictService(context, parts.Groups, parts.Index, parts.Observer, parts.Judge), Reports];
     }
 
-    public LookCalls Looks { get; }
+    public Reconciler Reconciler { get; }
 
-    public ReplicaJudge Judge { get; }
+    public ReplicaJudge Judge => _parts.Judge;
 
     public ReplicaSweep Sweep { get; }
 
@@ -59,22 +48,32 @@ internal sealed class SiteChecking
 
     public GivenUpChanges GivenUp { get; }
 
-    public ReplicaMender Mender { get; }
+    public RepairCalls Repairs { get; }
 
-    public MendCalls Mends { get; }
-
-    public SelfRepair SelfRepair { get; }
+    public AutomaticRepair Automatic { get; }
 
     public PassingRequests Passing { get; }
 
-    public ImmutableArray<IAgentService> Services => [Looks, Reports, Mends];
+    public ImmutableArray<IAgentService> Services { get; }
+
+    /// <summary>
+    /// After a person has named this site as right: its own values count as they are, and the other sites get theirs again.
+    /// </summary>
+    public async Task SettleOwnValuesAsync(ReplicantRecord record)
+    {
+        if (_parts.Instance.Contents.OwnFields is { } own) await own.AcceptAsync(record);
+        foreach (var site in record.LocalIds.Keys.Where(site => site != _context.Site))
+        {
+            if (_parts.Index.Differences.NamesAt(record, site).Length > 0) await _parts.RestoreOwnValuesAt(record, site);
+        }
+    }
 
     /// <summary>Has the status show at once what a command has made of a replicant that had a finding.</summary>
     /// <returns>The finding that a new verdict has left; null for none.</returns>
     public async Task<Finding?> SettleAsync(ReplicantRecord record)
     {
-        if (_notes.FindingOn(record) is null) return null;
-        var judgement = await Judge.JudgeSettledAsync(record.Key);
+        if (_parts.Index.Notes.FindingOn(record) is null) return null;
+        var judgement = await Judge.JudgeBetweenChangesAsync(record.Key);
         await Reports.RefreshAsync();
         return judgement is { IsPostponed: false, Verdict.Finding: { Differing.IsEmpty: false } left } ? left : null;
     }
@@ -90,14 +89,14 @@ internal sealed class SiteChecking
         async Task<Dictionary<string, Dictionary<string, string>>?> ReadAsync()
         {
             var judgement = await Judge.JudgeAsync(key);
-            if (judgement.Verdict?.Paths.Where(static path => !FieldPointer.IsOpaque(path)).Take(LookCalls.ValuesMax)
+            if (judgement.Verdict?.Paths.Where(static path => !FieldPointer.IsOpaque(path)).Take(VerdictCalls.ValuesMax)
                 .ToArray() is not [_, ..] paths)
             {
                 return null;
             }
 
             var fields = new Dictionary<string, Dictionary<string, string>>();
-            var all = await Task.WhenAll(judgement.Compared.Select(site => Looks.ValuesAsync(site, key, paths)));
+            var all = await Task.WhenAll(judgement.Compared.Select(site => _parts.VerdictCalls.ValuesAsync(site, key, paths)));
             foreach (var (site, values) in judgement.Compared.Zip(all))
             {
                 foreach (var (path, value) in paths.Zip(values ?? []))
@@ -114,17 +113,7 @@ internal sealed class SiteChecking
     public void Tick()
     {
         Sweep.Tick();
-        _suspicions.Tick();
-        SelfRepair.Tick();
-        GivenUp.Tick();
+        Reconciler.Tick();
         Reports.Tick();
     }
-
-    // A wrapper has the service's own values, and nothing tells them from users'. Only what users have written can be compared then.
-    private async Task<ImmutableArray<string>> FindEqualAsync(ReplicantRecord record) =>
-        _notes.Of(record).Has(NoteMarks.OtherForm)
-        && await Judge.JudgeAsync(record.Key) is { Finding: null, IsPostponed: false, Verdict: not null } judgement
-        && judgement.Compared.Contains(_context.Site)
-            ? judgement.Compared
-            : [];
 }

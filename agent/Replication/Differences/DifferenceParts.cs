@@ -57,7 +57,9 @@ internal sealed class DifferenceParts(
         var changed = FieldValues.Changed(shape, before, replica, field =>
             (field.Content is not null && Field.AreSame(FieldValues.At(form?.Body, field.Path), field.Content))
             || !shape.LooksSiteOwn(field, path => ofControllers.Exists(above => FieldPointer.IsWithin(path, above))));
-        return FieldValues.After(entry.Fields, changed, before.Json, replica.Json);
+        var body = form is null ? null : ChangeBody.Of(form);
+        return FieldValues.After(
+            entry.Fields, changed, before.Json, replica.Json, path => body is { IsWhole: true } || body?.Names(path) == true);
     }
 
     /// <summary>A copy of the replica with the common values in the place of this site's own.</summary>
@@ -129,5 +131,6 @@ internal sealed class DifferenceParts(
         + $"which common changes do not overwrite. To undo, run {key.Advice("reset", "--site", site)}";
 
     private static bool AreSame(List<OwnField> one, List<OwnField> other) => one.Count == other.Count
-        && one.TrueForAll(field => other.Exists(same => same.Path == field.Path && same.Own == field.Own && same.Common == field.Common));
+        && one.TrueForAll(field => other.Exists(same =>
+            same.Path == field.Path && same.Own == field.Own && same.Common == field.Common && same.Written == field.Written));
 }

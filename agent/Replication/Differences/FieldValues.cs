@@ -55,7 +55,22 @@ internal static class FieldValues
     }
 
     /// <summary>Some fields with the own values that a replica has now.</summary>
-    public static List<OwnField> Present(List<OwnField> fields, JsonObject replica) => fields.ConvertAll(field => Present(field, replica));
+    public static List<OwnField> Present(List<OwnField> fields, JsonObject replica) =>
+        fields.ConvertAll(field => Present(field, replica).WrittenAs(field.Written));
+
+    /// <summary>The own fields that a replica does not show as users have set them. A site's controllers may change them.</summary>
+    public static List<OwnField> Overwritten(DocumentShape shape, List<OwnField> fields, JsonObject replica)
+    {
+        var left = fields.FindAll(field => HasPlaceFor(replica, field.Path) && !Holds(At(replica, field.Path), field.Written));
+        var ofControllers = left.Count == 0 ? [] : OfControllers(shape, replica);
+        return left.FindAll(field => !ofControllers.Exists(path => FieldPointer.Overlap(path, field.Path))
+            && !FieldPointer.IsAmong(field.Path, shape.Kind.SiteSpecific));
+    }
+
+    // A service may fill further members into an object.
+    private static bool Holds(string? now, string? written) => Field.AreSame(now, written)
+        || (now is ['{', ..] && written is ['{', ..] && Field.Parse(now) is JsonObject whole && Field.Parse(written) is JsonObject set
+            && set.All(member => Holds(whole[member.Key]?.ToJsonString(), member.Value?.ToJsonString())));
 
     /// <summary>The same for the fields of a backup. One that shows a common value, the backup's or a later one, keeps its own.</summary>
     public static List<OwnField> AfterRestore(List<OwnField> fields, JsonObject replica, List<OwnField> saved) =>
@@ -108,9 +123,17 @@ internal static class FieldValues
     }
 
     /// <summary>The own fields after a change of the replica alone. Each new one has the common value that it had before.</summary>
-    public static List<OwnField> After(List<OwnField> fields, List<string> changed, JsonObject before, JsonObject after)
+    /// <remarks>
+    /// A field that the change has neither altered nor named keeps the value that a user has set, also if the replica lacks it.
+    /// </remarks>
+    public static List<OwnField> After(
+        List<OwnField> fields, List<string> changed, JsonObject before, JsonObject after, Predicate<string>? isNamed = null)
     {
-        var (common, now) = (With(before, fields, own: false), fields.ConvertAll(field => field.With(At(after, field.Path), field.Common)));
+        var common = With(before, fields, own: false);
+        var now = fields.ConvertAll(field => field.With(At(after, field.Path), field.Common) is var set
+            && (isNamed?.Invoke(field.Path) == true || !Field.AreSame(At(before, field.Path), set.Own))
+                ? set
+                : set.WrittenAs(field.Written));
         foreach (var path in changed)
         {
             if (now.Exists(field => FieldPointer.IsWithin(path, field.Path))) continue;

@@ -67,6 +67,47 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         return wanted.With(aligned);
     }
 
+    /// <inheritdoc/>
+    public List<string> OverwrittenIn(ReplicantRecord record, ResourceContent content) =>
+        content.IsJson && parts.Table.Find(record) is { Fields.Count: > 0, Before: "", IsOverwritten: false } entry
+        && !parts.Restored.Awaits(entry)
+            ? Overwritten(record, entry.Fields, content.AsItIs().Item).ConvertAll(static field => field.Path)
+            : [];
+
+    /// <inheritdoc/>
+    public async Task RestoreAsync(ReplicantRecord record)
+    {
+        using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
+        if (parts.Table.Find(record) is not { Fields.Count: > 0, Before: "" } entry) return;
+
+        var user = parts.Documents.AsOperator(record);
+        var replica = entry.IsOverwritten || parts.Restored.Awaits(entry) ? null : (await parts.Documents.ReadAsync(record, user)).Document;
+        var lost = replica is null ? [] : Overwritten(record, entry.Fields, replica.Json);
+        if (lost.Count == 0 && !entry.IsOverwritten) return;
+
+        var fields = entry.Fields.ConvertAll(field => replica is null || lost.Contains(field)
+            ? field.With(field.Written, field.Common)
+            : FieldValues.Present([field], replica.Json)[0]);
+        await SettleAsync(record, user, fields);
+    }
+
+    /// <inheritdoc/>
+    public async Task AcceptAsync(ReplicantRecord record)
+    {
+        using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
+        if (parts.Table.Find(record) is not { Fields.Count: > 0, Before: "", IsOverwritten: false } entry || parts.Restored.Awaits(entry)
+            || (await parts.Documents.ReadAsync(record, parts.Documents.AsOperator(record))).Document is not { } replica)
+        {
+            return;
+        }
+
+        var present = FieldValues.Present(entry.Fields, replica.Json);
+        await parts.SaveAsync(record, present.ConvertAll(static field => field.WrittenAs(field.Own)));
+    }
+
+    private List<OwnField> Overwritten(ReplicantRecord record, List<OwnField> fields, JsonObject replica) =>
+        FieldValues.Overwritten(parts.Documents.ShapeOf(record.Key, record.Resource), fields, replica);
+
     // A change leaves alone what a controller may have set. But a value that the checks compare must also be repaired.
     private static List<string> Uncompared(DocumentShape shape, JsonObject item)
     {
@@ -237,7 +278,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
                 // A field ends with the element that it is in.
                 fields = fields.FindAll(field => FieldValues.HasPlaceFor(replica, field.Path)).ConvertAll(field =>
                     FieldValues.At(replica, field.Path) is var now && !Field.AreSame(now, field.Own)
-                        ? field.With(field.Own, CommonAfter(change, field, now))
+                        ? field.WithCommon(CommonAfter(change, field, now))
                         : field);
                 if (fields.Exists(field => !Field.AreSame(FieldValues.At(replica, field.Path), field.Own)))
                     await parts.SaveAsync(record, fields, isOverwritten: true);
@@ -285,7 +326,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         // Without the replica, a patch tells nothing of a field in an element that it does not name.
         var isWhole = isRepair || replica is not null || body!.IsWhole;
         return fields.ConvertAll(field => isWhole || body!.Names(field.Path) || FieldValues.At(before, field.Path) is not null
-            ? field.With(field.Own, FieldValues.At(common, field.Path))
+            ? field.WithCommon(FieldValues.At(common, field.Path))
             : field);
     }
 

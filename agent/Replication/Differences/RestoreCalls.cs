@@ -37,7 +37,7 @@ internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper)
             if (response is not { Status: 200 }) continue;
             var reader = new EntryReader(response.Body);
             if (reader.Texts(paths.Count, Most) is var values && reader.IsWhole && values.Length == paths.Count)
-                return [.. fields.Select((field, at) => field.With(field.Own, values[at].Length > 0 ? values[at] : null))];
+                return [.. fields.Select((field, at) => field.WithCommon(values[at].Length > 0 ? values[at] : null))];
         }
 
         return mayPass ? null : fields;
@@ -54,7 +54,7 @@ internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper)
         return statuses.Contains(410) && !statuses.Contains(200);
     }
 
-    /// <summary>Whether another site's replica has that site's own values.</summary>
+    /// <summary>Has another site write its own values again, and says whether its replica has them now.</summary>
     public async Task<bool> HasOwnValuesAsync(ReplicantRecord record, string site) =>
         await AskAsync(site, KeptPath, record, []) is { Status: 200 };
 
@@ -87,9 +87,7 @@ internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper)
 
     private async Task<bool> SettleAsync(ReplicantRecord record)
     {
-        using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
-        if (parts.Table.Find(record) is { IsOverwritten: true } entry)
-            await keeper.SettleAsync(record, parts.Documents.AsOperator(record), entry.Fields);
+        await keeper.RestoreAsync(record);
         return parts.Table.Find(record) is { Fields.Count: > 0, IsOverwritten: false };
     }
 

@@ -16,7 +16,8 @@ internal static class SavedFields
     {
         var writer = new EntryWriter().Byte(Format).Text(entry.Key.Service).Text(entry.Key.Collection).Text(entry.Key.MetaId)
             .Id(entry.CreatedBy).Byte((byte)(entry.IsOverwritten ? 1 : 0)).Small(entry.Fields.Count);
-        foreach (var field in entry.Fields) writer.Text(field.Path).Text(field.Own ?? "").Text(field.Common ?? "").Small(field.Position);
+        foreach (var field in entry.Fields)
+            writer.Text(field.Path).Text(field.Written ?? "").Text(field.Common ?? "").Small(field.Position);
         return writer.Written;
     }
 

@@ -232,7 +232,7 @@ internal sealed class ContentCapture(
     // A PUT does not count, since it returns what its client has read, with the service's own values.
     private IEnumerable<uint> PatchedBy(DecodedOperation? write, ResourceProfile kind, Original original)
     {
-        if (write is not { Method: "PATCH" } || viewer.SightOf(original.Record, original.Read!).Fields is not { } after) return [];
+        if (write is not { Method: "PATCH" } || viewer.Parse(original.Record, original.Read!).Fields is not { } after) return [];
         var written = new WrittenFields(FieldSelection.SentIn(kind, write, write.Body), write.Body, after);
         return written.Paths.Where(path => after[path] is { LooksOwn: false } && written.IsAsWritten(path))
             .Take(Baseline.FieldsMax).Select(FieldNames.Of);

@@ -11,7 +11,9 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Spread.Responding;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
@@ -145,6 +147,7 @@ internal sealed class FleetResources(
     private async Task<StepResult> RepairAsync(
         Head head, FleetContent copy, DecodedOperation repair, ReplicantRecord record, ContentRead read)
     {
+        if (instance.Contents.OwnFields is { } own && own.OverwrittenIn(record, read.Content!).Count > 0) await own.RestoreAsync(record);
         if (read.Content!.OwnPaths.Any() || !_repairer.DifferencesOf(repair, record, read.Content).IsEmpty)
         {
             if ((await _requests.AttemptAsync(head.Name, repair, record)).Result is { State: not StepState.Done } undone) return undone;
@@ -306,7 +309,8 @@ internal sealed class FleetResources(
         if (WhyUnread(repair, record, read) is { } unread)
             return unread.State == StepState.Missing ? unread : unread with { State = StepState.Waiting };
         if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
-        var fields = _repairer.DifferencesOf(repair, record, read.Content!);
+        var overwritten = instance.Contents.OwnFields?.OverwrittenIn(record, read.Content!) ?? [];
+        var fields = _repairer.DifferencesOf(repair, record, read.Content!).AddRange(overwritten.Select(FieldPointer.Display));
         return fields.IsEmpty && FollowedReplicas.HasPins(copy.Pins, read) ? StepResult.Done
             : new(StepState.Failed, $"differs in {(fields.IsEmpty ? FollowedReplicas.NamesOf(copy.Pins) : string.Join(", ", fields))}");
     }

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
@@ -13,7 +14,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>Composes the fleets of one site with replication's means. It has no other logic.</summary>
-internal sealed class SiteFleets
+internal sealed class SiteFleets : IEditionComparer
 {
     private readonly ProtocolParts _shared;
     private readonly FleetRecords _records;
@@ -69,7 +70,7 @@ internal sealed class SiteFleets
             _shared.Context.Site, protocol, _records, new(_shared.Instance.Naming), new(_shared.Context, _records),
             new(_shared.Context, _records, _writes));
 
-    /// <summary>Takes the sweep's look at a fleet's resource.</summary>
+    /// <inheritdoc/>
     public void Notice(ReplicantRecord record, bool isSuspect)
     {
         if (!_records.IsAbandoned(record)) _records.FleetOf(record)?.Follower.Drift.Notice(_records.AddressOf(record.Key), isSuspect);

@@ -11,14 +11,22 @@ internal sealed class OwnField(string path, string? own, string? common, int pos
 {
     public string Path => path;
 
-    public string? Own => own;
+    public string? Own { get; } = own;
 
     public string? Common => common;
 
     /// <summary>For an element of a list: its index where the list has it; else -1.</summary>
     public int Position => position;
 
+    /// <summary>The value that a user has set. It differs from <see cref="Own"/> after a change that has bypassed the agent.</summary>
+    public string? Written { get; private init; } = own;
+
+    /// <summary>The field after a user has set its value.</summary>
     public OwnField With(string? newOwn, string? newCommon) => new(path, newOwn, newCommon, position);
+
+    public OwnField WithCommon(string? newCommon) => new(path, Own, newCommon, position) { Written = Written };
+
+    public OwnField WrittenAs(string? written) => new(path, Own, common, position) { Written = written };
 }
 
 /// <summary>What this site knows of one replicant's intended differences. A stored entry is never changed.</summary>
@@ -210,6 +218,8 @@ internal sealed class DifferenceTable
         foreach (var field in entry.Fields) writer.Text(field.Path).Text(field.Own ?? "").Text(field.Common ?? "").Small(field.Position);
         writer.Small(entry.Names.Count);
         foreach (var (site, names) in entry.Names) writer.Text(site).Texts(names);
+        if (entry.Fields.Exists(static field => field.Written != field.Own))
+            writer.Texts([.. entry.Fields.Select(static field => field.Written ?? "")]);
         return writer.Written;
     }
 
@@ -224,6 +234,12 @@ internal sealed class DifferenceTable
         for (var left = reader.Count(Most); left > 0; left--)
             entry.Fields.Add(new(reader.Text(Most), OrNone(reader.Text(Most)), OrNone(reader.Text(Most)), reader.Small()));
         for (var left = reader.Count(Most); left > 0; left--) entry.Names[reader.Text(Most)] = reader.Texts(Most, Most);
+        if (!reader.IsWhole && reader.Texts(entry.Fields.Count, Most) is var written)
+        {
+            reader.Require(written.Length == entry.Fields.Count);
+            entry.Fields = [.. entry.Fields.Zip(written, static (field, value) => field.WrittenAs(OrNone(value)))];
+        }
+
         return reader.IsWhole ? entry : null;
 
         static string? OrNone(string text) => text.Length > 0 ? text : null;

@@ -37,7 +37,7 @@ internal sealed class NoteTally
         Changes = 0;
     }
 
-    /// <summary>The replicas that the last look could not read.</summary>
+    /// <summary>The replicas that the last observation could not read.</summary>
     public int Unchecked { get; private set; }
 
     /// <summary>Those of them that a credential would let it read.</summary>

@@ -1,5 +1,8 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
 
@@ -9,6 +12,11 @@ namespace Cheops.Agent.Replication.Index;
 /// <remarks>A note that a full disk refuses is lost. Its baseline is then older than the last operation, which a verdict sees.</remarks>
 internal sealed class ReplicaNotes(string site, ReplicantStore store, StoredRecords stored, IReplicantTable table)
 {
+    /// <summary>Most replicants whose lost effects are kept.</summary>
+    private const int LostMax = 2_048;
+
+    // From the replay of a log until a verdict has renewed the baseline.
+    private readonly ConcurrentDictionary<ReplicantKey, LoggedFields> _lost = new();
     private volatile Dictionary<ReplicantKey, Finding> _reported = [];
     private int _storedReports;
 
@@ -69,6 +77,7 @@ internal sealed class ReplicaNotes(string site, ReplicantStore store, StoredReco
             lock (store.Gate)
             {
                 if (store.Find(key) is { IsTerminating: false } record) stored.Edit(record, edit);
+                if (_lost.ContainsKey(key) && IsSure(Of(key))) _lost.TryRemove(key, out _);
             }
         }
         catch (TableException e) when (e.Error == TableError.Full)
@@ -77,13 +86,47 @@ internal sealed class ReplicaNotes(string site, ReplicantStore store, StoredReco
         }
     }
 
-    /// <summary>Marks a baseline as unsure if it is older than an operation that this site has applied, as after a crash.</summary>
-    public void DoubtIfOlder(ReplicantKey key, long atUnixMs) =>
-        Edit(key, note => note.HasBaseline && note.ChangedUnixMs < atUnixMs ? note.With(NoteMarks.Unsure) : note);
+    /// <summary>
+    /// Takes a finished operation that this site has applied. A baseline that is older, as after a crash, becomes unsure.
+    /// </summary>
+    /// <param name="finished">The operation.</param>
+    /// <param name="isReplayed">Whether the log had it at the start. The group soon forgets it, and then nothing shows the loss.</param>
+    public void NoteFinished(OperationView finished, bool isReplayed)
+    {
+        var key = finished.Key;
+        if (!isReplayed && !_lost.ContainsKey(key)) return;
+
+        var note = Of(key);
+        var isCreate = finished.Kind == OperationKind.Create;
+        var isLost = isReplayed && (isCreate ? !note.HasBaseline : note.HasBaseline && note.ChangedUnixMs < finished.AtUnixMs);
+        var known = isCreate ? null : _lost.GetValueOrDefault(key);
+        if (isLost && !note.Has(NoteMarks.Unsure) && _lost.Count < LostMax) known ??= LoggedFields.Unchanged;
+        if (isLost && finished.Kind == OperationKind.Update) Edit(key, static stored => stored.With(NoteMarks.Unsure));
+
+        if (known?.After(finished.Id, EffectOf(finished)) is { } logged) _lost[key] = logged;
+        else _lost.TryRemove(key, out _);
+    }
+
+    /// <summary>The effects that a baseline lacks since a crash; null unless all of them are known.</summary>
+    /// <param name="key">The replicant.</param>
+    /// <param name="note">Its note.</param>
+    /// <param name="open">Its unfinished operations, in their order.</param>
+    public LoggedFields? LostEffects(ReplicantKey key, ReplicaNote note, ImmutableArray<OperationView> open)
+    {
+        var logged = _lost.GetValueOrDefault(key) ?? (IsSure(note) ? LoggedFields.Unchanged : null);
+        foreach (var applied in open.Where(one => one.HasRenewedAt(site))) logged = logged?.After(applied.Id, EffectOf(applied));
+        return logged;
+    }
+
+    private static bool IsSure(ReplicaNote note) => note.HasBaseline && !note.Has(NoteMarks.Unsure);
+
+    private static OperationEffect? EffectOf(OperationView operation) =>
+        operation.ResultAt(operation.Decider)?.Effect is { } bytes ? OperationEffect.Decode(bytes) : null;
 
     /// <summary>Gives a new replica its first note. Its record comes with the operation's outcome.</summary>
     public void Begin(ReplicantKey key, ReplicaNote note)
     {
+        _lost.TryRemove(key, out _);
         lock (store.Gate) stored.Await(key, note);
     }
 

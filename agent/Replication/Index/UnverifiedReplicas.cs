@@ -118,14 +118,14 @@ internal sealed class UnverifiedReplicas
     }
 
     /// <summary>Completes when operations on a replicant may be executed here.</summary>
-    public Task LookedAtAsync(ReplicantKey key)
+    public Task ObservedAsync(ReplicantKey key)
     {
         if (_count == 0) return Task.CompletedTask;
         lock (_gate) return _all.TryGetValue(key, out var one) && one.Replica.HasLapsed ? one.Looked.Task : Task.CompletedTask;
     }
 
     /// <summary>Lets operations go on, although the replica stays unverified.</summary>
-    public void NoteLookedAt(UnverifiedReplica replica)
+    public void NoteObserved(UnverifiedReplica replica)
     {
         lock (_gate)
         {

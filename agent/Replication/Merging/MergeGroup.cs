@@ -325,6 +325,19 @@ internal sealed class MergeGroup : ISiteGroup
             && record.ProgressOf(site).Holds(change))
             .Select(static change => change.Request!.AtUnixMs).Append(record.ProgressOf(site).Stamp / 1000).Max());
 
+    // What an action has touched has no value in the record that all sites must have.
+    public List<Field>? RecordedValues(ReplicantKey key) => Store.Read(() =>
+    {
+        if (Store.Find(key)?.Record is not { } record) return [];
+
+        var progress = record.ProgressOf(_parts.Site);
+        if (progress.Deviates(Deviation.Stale | Deviation.Unverified)) return [];
+
+        var touched = record.Touched;
+        return new MergedDocument(record, progress.Holds).Shown.Select(static value => value.Field)
+            .Where(field => !touched.Exists(path => FieldPointer.Overlap(path, field.Path))).ToList();
+    });
+
     public string? WhyWaiting(OperationId id) =>
         Store.Read(() => _backlog.Locate(id)?.Slot ?? Store.WithIntent.FirstOrDefault(slot => slot.Intent!.Request.Id == id)) is { } waiting
             ? waiting.Waiting ?? _parts.Instance.Limiters.Of(waiting.Key.Service).WhyUnreachable

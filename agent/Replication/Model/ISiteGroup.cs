@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -47,6 +48,11 @@ internal interface IOperationBacklog
     long LastAppliedUnixMs(ReplicantKey key, string site) =>
         History().Where(one => one.Key == key && one.HasRenewedAt(site))
             .Select(static one => one.AtUnixMs).DefaultIfEmpty().Max();
+
+    /// <summary>
+    /// The values that users have set, and that this site's replica must have; null where the protocol records no values.
+    /// </summary>
+    List<Field>? RecordedValues(ReplicantKey key) => null;
 
     /// <summary>Why this site has not executed an operation yet; null when nothing is wrong.</summary>
     string? WhyWaiting(OperationId id);

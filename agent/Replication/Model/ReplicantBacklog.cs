@@ -17,6 +17,10 @@ internal readonly record struct ReplicantBacklog(ImmutableArray<OperationView> Q
     /// <summary>Whether no operation and no move is under way.</summary>
     public bool IsSettled => Queue.IsEmpty && MovingTo.IsEmpty;
 
+    /// <summary>Whether all that is under way are clients' changes, and none of them is in doubt.</summary>
+    public bool HasOnlyChanges => MovingTo.IsEmpty && Queue.All(static operation =>
+        operation is { Kind: OperationKind.Update, IsRepair: false } && !operation.Steps.Contains(SiteStep.InDoubt));
+
     /// <summary>The sites that have an operation left.</summary>
     public IEnumerable<string> LaggingSites => Queue.SelectMany(operation => operation.Sites.Where(operation.IsOpenAt));
 

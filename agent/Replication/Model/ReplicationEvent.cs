@@ -24,7 +24,11 @@ internal sealed record ReplicaTakenAlong(ReplicantRecord Replicant, ReplicantKey
 internal sealed record ReplicaGone(ReplicantRecord Replicant) : ReplicationEvent;
 
 /// <summary>An operation or a command may have left replicas different, or has ended a difference. Only a verdict can tell.</summary>
-internal sealed record ReplicaSuspected(ReplicantKey Key) : ReplicationEvent;
+internal sealed record ReplicaSuspected(ReplicantKey Key) : ReplicationEvent
+{
+    /// <summary>Whether the service may still be working on that operation.</summary>
+    public bool MayBeUnfinished { get; init; }
+}
 
 /// <summary>This site's service may have executed a change of a replica long after its response was lost.</summary>
 internal sealed record RequestOverdue(ReplicantKey Key) : ReplicationEvent;

@@ -75,5 +75,5 @@ internal sealed class NeedWithdrawal(
     private Task ForgetAsync(ReplicantRecord record, CancellationToken cancellation) =>
         groups.Require(record) is var group && group.MembersLacking(PeerFeature.Forgetting) is [var old, ..]
             ? throw new IOException($"the agent of {old} is too old to undo the adoption")
-            : Reconciler.ForgetAsync(group, record, cancellation);
+            : RepairExecutor.ForgetAsync(group, record, cancellation);
 }

@@ -5,7 +5,7 @@ using Cheops.Proto.Problems;
 namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>
-/// Has this site's service judge the client's own request before the <see cref="Reconciler"/> ties or copies anything for it. A refused
+/// Has this site's service judge the client's own request before the <see cref="RepairExecutor"/> ties or copies anything for it. A refused
 /// request must leave nothing behind. The two requests return false when nothing is to be tied or copied.
 /// </summary>
 internal interface IClientVerdict

@@ -18,7 +18,7 @@ internal sealed record Shortfall(string Site, string Reason, bool IsFinal);
 /// Runs an operator's repairs, and finds out what they have come to. A site has applied a copy's last operation, or a repair, only if its
 /// replica then equalled the original. So the group's order has the verdict, also while clients go on changing the resource.
 /// </summary>
-internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex index, Reconciler reconciler)
+internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex index, RepairExecutor repairs)
 {
     private readonly string _site = context.Site;
 
@@ -42,7 +42,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         RepairResult result;
         try
         {
-            result = await reconciler.ReconcileAsync(request, cancellation);
+            result = await repairs.RepairAsync(request, cancellation);
         }
         catch (IOException e) when (e is not (CommandException or GroupException) && request.Progress is not null
             && cancellation.IsCancellationRequested)

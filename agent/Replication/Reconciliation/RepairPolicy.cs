@@ -67,7 +67,7 @@ internal sealed record RepairPolicy(RepairActor Actor, Overwriting Replicas, boo
     /// <summary>The table of who may repair what.</summary>
     /// <remarks>
     /// The read of <c>kubectl apply</c>, the filter of no-op writes, <c>replicants check</c>, the sweep and the verdict have no row. They
-    /// only observe, and are not given the <see cref="Reconciler"/>. Only a person's command makes a wrong replica a source.
+    /// only observe, and are not given the <see cref="RepairExecutor"/>. Only a person's command makes a wrong replica a source.
     /// </remarks>
     public static RepairPolicy Of(RepairTrigger trigger) => trigger switch
     {

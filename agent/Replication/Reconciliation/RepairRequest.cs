@@ -9,7 +9,7 @@ using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Reconciliation;
 
-/// <summary>Asks the <see cref="Reconciler"/> to bring a group's sites to what this site has of one resource.</summary>
+/// <summary>Asks the <see cref="RepairExecutor"/> to bring a group's sites to what this site has of one resource.</summary>
 /// <param name="Trigger">The occasion, which chooses the <see cref="RepairPolicy"/>.</param>
 /// <param name="Group">The group.</param>
 /// <param name="Key">The replicant; or a resource of this site that is none yet, by its local id.</param>
@@ -48,6 +48,12 @@ internal sealed record RepairRequest(RepairTrigger Trigger, ISiteGroup Group, Re
 
     /// <summary>The names of the only fields that are repaired, or compared after a copy; null for all.</summary>
     public uint[]? Fields { get; init; }
+
+    /// <summary>Whether the target is known to have its replica.</summary>
+    public bool IsInPlace { get; init; }
+
+    /// <summary>Whether changes may be under way. The group's order keeps a repair of some fields from undoing a change of those.</summary>
+    public bool MayRunBesideChanges => IsInPlace && Fields is not null && !Recreates;
 
     /// <summary>Whether the request has entered at another site, so that it confirms no container of this one.</summary>
     public bool IsForwarded { get; init; }

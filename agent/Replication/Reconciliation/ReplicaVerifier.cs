@@ -98,7 +98,7 @@ internal sealed class ReplicaVerifier
             return null;
 
         // The next group is the one to tell. Only operations that wait here need a look before the move has ended.
-        if (IsLeaving(group, _index.Find(key)) && _index.Unverified.LookedAtAsync(key).IsCompleted) return null;
+        if (IsLeaving(group, _index.Find(key)) && _index.Unverified.ObservedAsync(key).IsCompleted) return null;
 
         // Nothing can be compared or recorded while the sites do not allow each other.
         if (_context.Mesh.WhyNotTogether(key.Service, group.RemainingSites) is not null) return null;
@@ -109,7 +109,7 @@ internal sealed class ReplicaVerifier
     private async Task<WorkResult> LookAtAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord? record)
     {
         var isUntold = record is not null && !record.LocalIds.ContainsKey(Site) && replica.Suspicion.HasFlag(Suspicion.Untold);
-        if (isUntold) _index.Unverified.NoteLookedAt(replica);
+        if (isUntold) _index.Unverified.NoteObserved(replica);
         if ((!replica.HasLapsed || isUntold) && !IsSettled(group, replica.Key, record)) return WorkResult.Retry;
 
         var found = await FindFaultAsync(group, replica, record, isUntold);
@@ -122,7 +122,7 @@ internal sealed class ReplicaVerifier
         }
 
         // The opening may have been made before the report, so the replica is looked at again in the next group.
-        _index.Unverified.NoteLookedAt(replica);
+        _index.Unverified.NoteObserved(replica);
         if (IsLeaving(group, record)) return WorkResult.Poll;
 
         // The comparison leaves shares out. The operation that restores this site's share must not wait for this verification.
@@ -298,11 +298,11 @@ internal sealed class ReplicaVerifier
         }
 
         // The group learns of a missing replica with its next operation.
-        var isNews = isMissing ? !replica.Suspicion.HasFlag(Suspicion.Untold) : !_index.Unverified.LookedAtAsync(replica.Key).IsCompleted;
+        var isNews = isMissing ? !replica.Suspicion.HasFlag(Suspicion.Untold) : !_index.Unverified.ObservedAsync(replica.Key).IsCompleted;
         if (isMissing && isNews) _index.Unverified.Add(replica with { Suspicion = Suspicion.Untold });
         if (isMissing) _index.DropReplica(group.Id, replica.Key, Site, static _ => false);
         if (isNews) _context.Events.Publish(new ReplicaLapsed(replica.Key, found.Excerpt));
-        _index.Unverified.NoteLookedAt(replica);
+        _index.Unverified.NoteObserved(replica);
 
         // Just after a start, a member that has not been heard yet passes for an old one.
         return isMissing && _context.Mesh.Sites.Any(site => site.EntryVersion > 0 && lacking.Contains(site.Name));

@@ -52,7 +52,7 @@ internal sealed class FindingsReader(ReplicationContext context, GroupRegistry g
         {
             Text = finding.Describe(),
             Commands = finding.CommandsFor(key),
-            IsUndone = site == context.Site && checking.SelfRepair.IsUndone(key),
+            IsUndone = site == context.Site && checking.Automatic.IsUndone(key),
         };
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;

@@ -34,8 +34,8 @@ internal sealed class DeletionCheck(ReplicationContext context, LocalInstance in
         }
 
         var state = (await viewer.ReadAsync(record, operation, isBulky: false, context.Closing)).State;
-        if (state is not (LookState.Gone or LookState.Present)) return new(done);
-        var isGone = state == LookState.Gone;
+        if (state is not (ObservedState.Gone or ObservedState.Present)) return new(done);
+        var isGone = state == ObservedState.Gone;
         if (effect is null)
             return new(done with { Result = done.Result with { Effect = new OperationEffect([]) { IsGone = isGone }.Encode() } });
         if (effect.IsGone == isGone) return new(done);

@@ -16,7 +16,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Watching;
 
 /// <summary>
-/// Looks at what each operation has done to this site's replica, under every operator. The deciding site takes the effect, and a following
+/// Observes what each operation has done to this site's replica, under every operator. The deciding site takes the effect, and a following
 /// site compares its own result with that. Both renew their baselines.
 /// </summary>
 /// <remarks>
@@ -67,7 +67,7 @@ internal sealed class EffectCheck(
 
         public ReplicaFields? Response { get; set; }
 
-        public Sight After { get; set; } = new(LookState.Unknown);
+        public WatchedRead After { get; set; } = new(ObservedState.Unknown);
 
         public WrittenFields Written { get; set; } = null!;
 
@@ -80,7 +80,12 @@ internal sealed class EffectCheck(
 
         public void Take(OperationEffect effect) => Outcome = Outcome with { Result = Outcome.Result with { Effect = effect.Encode() } };
 
-        public void See(Sight after) => (After, Written) = (after, new(Sent, Body, after.Fields ?? ReplicaFields.None));
+        public void See(WatchedRead after)
+        {
+            After = after;
+            Written = new(Sent, Body, after.Fields ?? ReplicaFields.None);
+            if (Operation.Method is "PUT" or "PATCH") Written.NameByPath(RequestForm.BelowOf(Operation.Profile, Operation));
+        }
     }
 
     /// <inheritdoc/>
@@ -136,15 +141,16 @@ internal sealed class EffectCheck(
     public async Task<bool> MayResetFieldAsync(ReplicantRecord record, MergedRequest request)
     {
         var note = notes.Of(record.Key);
-        var sight = await _results.LookAsync(record, request.Operation, note.Has(NoteMarks.Bulky), context.Closing);
-        return sight.Fields is not { } now
+        var seen = await _results.ObserveAsync(record, request.Operation, note.Has(NoteMarks.Bulky), context.Closing);
+        return seen.Fields is not { } now
             || RepeatedFields.MayReset(request, now, note.HasBaseline ? viewer.BaselineOf(record.Key, note) : null);
     }
 
     private async Task<bool> IsAsItsBaselineAsync(ReplicantRecord record, DecodedOperation reader)
     {
         var note = notes.Of(record.Key);
-        return note.HasBaseline && (await _results.LookAsync(record, reader, note.Has(NoteMarks.Bulky), context.Closing)).Fields is { } now
+        return note.HasBaseline
+            && (await _results.ObserveAsync(record, reader, note.Has(NoteMarks.Bulky), context.Closing)).Fields is { } now
             && viewer.BaselineOf(record.Key, note).MovedIn(now).Count == 0;
     }
 
@@ -184,8 +190,8 @@ internal sealed class EffectCheck(
     public async Task NoteWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs)
     {
         var note = notes.Of(record.Key);
-        var sight = await _results.LookAsync(record, writer, note.Has(NoteMarks.Bulky), context.Closing);
-        var (baseline, after) = (viewer.BaselineOf(record.Key, note), sight.Fields ?? ReplicaFields.None);
+        var seen = await _results.ObserveAsync(record, writer, note.Has(NoteMarks.Bulky), context.Closing);
+        var (baseline, after) = (viewer.BaselineOf(record.Key, note), seen.Fields ?? ReplicaFields.None);
         var renewals = from value in values
                        where value is { IsWriteOnly: false, IsOpaque: false }
                            && (value.Content is null || after[FieldSelection.PathOf(value)] is not null)
@@ -193,9 +199,9 @@ internal sealed class EffectCheck(
                        let isUsers = value is { IsDerived: false, IsQuiet: false } && after[renewal.Path!] is not { LooksOwn: true }
                        where isUsers || after.AreAllUsers || baseline.Find(renewal.Name) is not null
                        select renewal with { Marks = renewal.Marks | ((baseline.Find(renewal.Name)?.Marks ?? 0) & WatchMarks.Unshared) };
-        if (sight.Fields is not null) baseline = sight.IsBulky ? baseline.OfData(after) : baseline.WithoutLatest().With(after, renewals);
-        var isUnsure = sight.Fields is null ? !sight.IsBulky : baseline.MovedIn(after).Count > 0;
-        Store(record.Key, (note with { Fields = baseline.Fields }).With(isUnsure ? NoteMarks.Unsure : 0), atUnixMs, sight.Fields);
+        if (seen.Fields is not null) baseline = seen.IsBulky ? baseline.OfData(after) : baseline.WithoutLatest().With(after, renewals);
+        var isUnsure = seen.Fields is null ? !seen.IsBulky : baseline.MovedIn(after).Count > 0;
+        Store(record.Key, (note with { Fields = baseline.Fields }).With(isUnsure ? NoteMarks.Unsure : 0), atUnixMs, seen.Fields);
         if (isUnsure || note.Finding is not null) Suspect(record.Key);
     }
 
@@ -209,7 +215,7 @@ internal sealed class EffectCheck(
     }
 
     // Without this read, drift would pass for the work of the change. After a first attempt the replica may have the change already.
-    private async Task<Sight?> ReadBeforeAsync(Attempt attempt)
+    private async Task<WatchedRead?> ReadBeforeAsync(Attempt attempt)
     {
         var (job, operation) = (attempt.Job, attempt.Operation);
         if (job is not { Decides: true, Operation.Kind: OperationKind.Update, Replicant: { IsTerminating: false } record }
@@ -220,8 +226,8 @@ internal sealed class EffectCheck(
         }
 
         return job.Before is { } read && read.Key == record.Key
-            ? viewer.SightOf(record, read)
-            : await _results.LookAsync(record, operation, isBulky: false, attempt.Cancellation);
+            ? viewer.Parse(record, read)
+            : await _results.ObserveAsync(record, operation, isBulky: false, attempt.Cancellation);
     }
 
     // Data that are put at the item's own path make it bulky, and anything else that is put there ends that.
@@ -259,7 +265,7 @@ internal sealed class EffectCheck(
     }
 
     private async Task<ExecutionOutcome> CheckAsync(
-        ExecutionJob job, ExecutionOutcome done, ReplicantRecord record, Sight? before, long lastWrite)
+        ExecutionJob job, ExecutionOutcome done, ReplicantRecord record, WatchedRead? before, long lastWrite)
     {
         var operation = job.Operation;
         var result = new Result(job, done, record, operation.Kind == OperationKind.Create ? ReplicaNote.Empty : notes.Of(record.Key))
@@ -270,16 +276,16 @@ internal sealed class EffectCheck(
         await ParseAsync(result);
         var effect = job.Decides ? null : OperationEffect.Decode(job.Effect);
         if (_results.Echoes(record, operation) && result.Response is { } shown && IsComplete(shown, baseline))
-            result.See(new(LookState.Present) { Fields = shown });
+            result.See(new(ObservedState.Present) { Fields = shown });
         else if (done.Result.Status == 202 && result is { IsCreate: true, Sent: null or [] })
-            result.See(new(LookState.Unknown));
+            result.See(new(ObservedState.Unknown));
         else
             result.See(await _results.ReadAsync(record, operation, result.Response, isBulky));
 
         if (result is { IsCopy: true, IsCreate: true, Written.HasOtherForm: true, Outcome.IsAdopted: false })
             return await _deletions.TakeBackAsync(job, record);
 
-        if (done.Result.Status == 202 || result.After is not { State: LookState.Present, Fields: not null }) Await(result, baseline);
+        if (done.Result.Status == 202 || result.After is not { State: ObservedState.Present, Fields: not null }) Await(result, baseline);
         else if (result.After.IsBulky) await CheckDataAsync(result, baseline, effect);
         else if (job.Decides && (result.IsCreate || before?.Fields is not null))
             Take(result, baseline, before);
@@ -325,7 +331,7 @@ internal sealed class EffectCheck(
     private static bool IsComplete(ReplicaFields response, Baseline baseline) => response.AreAllUsers
         || (response.All.Count > 0 && baseline.Fields.All(field => field.Value == 0 || response.PathOf(field.Name) is not null));
 
-    private static void Take(Result result, Baseline baseline, Sight? earlier)
+    private static void Take(Result result, Baseline baseline, WatchedRead? earlier)
     {
         var (before, after) = (earlier?.Fields ?? ReplicaFields.None, result.After.Fields!);
         var drifted = result.IsCreate || result.Note.Has(NoteMarks.Unsure) ? [] : baseline.MovedIn(before);
@@ -348,7 +354,7 @@ internal sealed class EffectCheck(
             if (followed.Differing.Count == 0) break;
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), context.Time, context.Closing);
             if (await _results.ReadAsync(result.Record, result.Operation, result.Response, result.After.IsBulky) is not
-                { State: LookState.Present, Fields: not null } again) break;
+                { State: ObservedState.Present, Fields: not null } again) break;
             result.See(again);
             followed = RulesFor(result, baseline).Follow(effect, result.IsCreate);
         }
@@ -396,7 +402,7 @@ internal sealed class EffectCheck(
         }
 
         var awaited = RulesFor(result, baseline).Await(result.IsCopy ? WatchMarks.Guessed : WatchMarks.None);
-        var isDeferred = result.Outcome.Result.Status == 202 || result.After.State == LookState.Busy;
+        var isDeferred = result.Outcome.Result.Status == 202 || result.After.State == ObservedState.Busy;
         result.Note = (result.Note with { Fields = awaited.Fields }).With(NoteMarks.Unsure)
             .With(NoteMarks.Leads, isDeferred && result.Job.Decides);
         result.IsSuspect = true;
@@ -446,8 +452,11 @@ internal sealed class EffectCheck(
             notes.Edit(key, stored => stored with { Finding = stored.Finding?.Among(site => site != _site) });
         }
 
-        if (result.IsSuspect || note.Finding is not null) Suspect(key);
+        if (result.IsSuspect || note.Finding is not null) Suspect(key, MayBeUnfinished(result));
     }
+
+    private static bool MayBeUnfinished(Result result) => result.Outcome.Result.Status == 202 || result.After.State != ObservedState.Present
+        || result.Note.Fields.Any(static field => field.Has(WatchMarks.Latest) && field.Has(WatchMarks.Lacking));
 
     private ReplicaNote OfCreate(ReplicaNote note, Result create) => note.With(create.IsCopy ? NoteMarks.Guessed : NoteMarks.Written)
         .With(NoteMarks.NamedByPost, ReplicaCopier.ChoosesId(create.Operation, create.Body, create.Record.LocalIds[_site]));
@@ -474,10 +483,10 @@ internal sealed class EffectCheck(
     private async Task RenewRepairedAsync(ExecutionJob job, ReplicantRecord record)
     {
         var (operation, note) = (job.Operation, notes.Of(record.Key));
-        var sight = job.Decides || operation.RepairsAt(_site)
+        var seen = job.Decides || operation.RepairsAt(_site)
             ? await viewer.ReadAsync(record, viewer.AsOperator(record), note.Has(NoteMarks.Bulky), context.Closing)
             : null;
-        if (sight?.Fields is { } now)
+        if (seen?.Fields is { } now)
         {
             var (baseline, named) = (viewer.BaselineOf(record.Key, note), operation.RepairedFields());
             var renewals = from name in baseline.MovedIn(now)
@@ -489,7 +498,7 @@ internal sealed class EffectCheck(
                 .Without(named is null ? NoteMarks.Unsure | NoteMarks.Leads : 0);
         }
 
-        Store(record.Key, note, operation.AtUnixMs, sight?.Fields);
+        Store(record.Key, note, operation.AtUnixMs, seen?.Fields);
         Suspect(record.Key);
     }
 
@@ -529,5 +538,6 @@ internal sealed class EffectCheck(
         };
     });
 
-    private void Suspect(ReplicantKey key) => context.Events.Publish(new ReplicaSuspected(key));
+    private void Suspect(ReplicantKey key, bool mayBeUnfinished = false) =>
+        context.Events.Publish(new ReplicaSuspected(key) { MayBeUnfinished = mayBeUnfinished });
 }

@@ -135,6 +135,16 @@ internal static class FieldSelection
                select leaf;
     }
 
+    /// <summary>What the record of <c>&amp;~</c> says of the fields that a read shows as they were written.</summary>
+    public static LoggedFields LoggedIn(ResourceProfile kind, List<Field> recorded)
+    {
+        var values = from field in recorded
+                     where field is { Kind: FieldKind.Leaf, IsWriteOnly: false, IsOpaque: false, IsQuiet: false, IsDerived: false }
+                     let hash = Field.IsUnset(field.Content) ? 0 : new Leaf(field.Path, ContentOf(kind, field)).HashWith([])
+                     select new LoggedValue(FieldNames.Of(field.Path), hash, []);
+        return new([.. values], HasAllChanges: false);
+    }
+
     /// <summary>A field of <c>&amp;~</c> as a baseline names it. An element's presence must not stand for its members too.</summary>
     public static string PathOf(Field field) => field.Kind == FieldKind.Element ? field.Path + FieldPointer.Empty : field.Path;
 

@@ -2,18 +2,18 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Watching;
 
-/// <summary>Tells a look whether an operation has crossed it. Neither waits for the other.</summary>
+/// <summary>Tells an observation whether an operation has crossed it. Neither waits for the other.</summary>
 internal sealed class ReplicaActivity
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<ReplicantKey, List<Visit>> _visits = [];
 
-    /// <summary>A change of a replica, or a look at it, while it lasts.</summary>
+    /// <summary>A change of a replica, or an observation of it, while it lasts.</summary>
     public sealed class Visit(ReplicaActivity activity, ReplicantKey key, bool isChange) : IDisposable
     {
         public bool IsChange => isChange;
 
-        /// <summary>Whether a change was under way at some time since the look began.</summary>
+        /// <summary>Whether a change was under way at some time since the observation began.</summary>
         public bool IsCrossed { get; set; }
 
         public void Dispose() => activity.End(key, this);
@@ -21,7 +21,7 @@ internal sealed class ReplicaActivity
 
     public Visit Change(ReplicantKey key) => Begin(key, isChange: true);
 
-    public Visit Look(ReplicantKey key) => Begin(key, isChange: false);
+    public Visit Observe(ReplicantKey key) => Begin(key, isChange: false);
 
     private Visit Begin(ReplicantKey key, bool isChange)
     {

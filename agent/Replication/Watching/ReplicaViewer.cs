@@ -17,8 +17,8 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Watching;
 
-/// <summary>What one read has shown of a replica. <see cref="LookState.Gone"/> is any 404 here, which may only hide it.</summary>
-internal sealed record Sight(LookState State)
+/// <summary>What one read has shown of a replica. <see cref="ObservedState.Gone"/> is any 404 here, which may only hide it.</summary>
+internal sealed record WatchedRead(ObservedState State)
 {
     /// <summary>Null unless the replica is present, and its fields can be watched.</summary>
     public ReplicaFields? Fields { get; init; }
@@ -57,11 +57,11 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
     /// <param name="reader">Supplies the user.</param>
     /// <param name="isBulky">Whether a HEAD is to show only that it exists, and its digest.</param>
     /// <param name="cancellation">Aborts the read.</param>
-    public async Task<Sight> ReadAsync(ReplicantRecord record, DecodedOperation reader, bool isBulky, CancellationToken cancellation)
+    public async Task<WatchedRead> ReadAsync(ReplicantRecord record, DecodedOperation reader, bool isBulky, CancellationToken cancellation)
     {
         var localId = record.LocalIds[context.Site];
         if (context.ResourceOf(record) is not { HasNoItems: false } kind || ReplicaContents.WhyNoPath(localId) is not null)
-            return new(LookState.Unreadable);
+            return new(ObservedState.Unreadable);
 
         using var deadline = context.DeadlineIn(ReadTimeMaxMs, cancellation);
         if (reader.Replicant != record.Key || reader.Resource != record.Resource)
@@ -78,26 +78,35 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
         {
             OfUser = reader.IsSiteOperation ? instance.Contents.UserQuery(kind, record) : "",
         };
-        return SightOf(record, await instance.Contents.ReadAsync(query, deadline.Token));
+        return Parse(record, await instance.Contents.ReadAsync(query, deadline.Token));
     }
 
     /// <summary>What a read shows that was made for another purpose too.</summary>
-    public Sight SightOf(ReplicantRecord record, ContentRead read)
+    public WatchedRead Parse(ReplicantRecord record, ContentRead read)
     {
-        var sight = new Sight(StateOf(read.Reply)) { Read = read, Reply = read.Reply };
-        if (read is not { Content: { } content, Reply.Response: { } item } || context.ResourceOf(record) is not { } kind) return sight;
-        if (read.IsOtherThan(record.TiedAt(context.Site), context)) return sight with { State = LookState.Gone };
+        var seen = new WatchedRead(StateOf(read.Reply)) { Read = read, Reply = read.Reply };
+        if (read is not { Content: { } content, Reply.Response: { } item } || context.ResourceOf(record) is not { } kind) return seen;
+        if (read.IsOtherThan(record.TiedAt(context.Site), context)) return seen with { State = ObservedState.Gone };
         if (kind.Traits.EchoesWrites && Termination.IsTerminating(kind.Rules.Resources, item.Body))
-            return sight with { State = LookState.Gone };
+            return seen with { State = ObservedState.Gone };
         if (kind.Rest is { } rest && ResourceReadiness.Of(rest, item.Body).Kind == ReadinessKind.Busy)
-            sight = sight with { State = LookState.Busy };
+            seen = seen with { State = ObservedState.Busy };
 
         // Another version of an API has other fields.
-        if (read.Key != record.Key) return sight;
+        if (read.Key != record.Key) return seen;
         return item.IsOutline || (!content.IsJson && item.Body.Length > Bounds.BodyMemorySizeMax)
-            ? sight with { IsBulky = true, Fields = FieldSelection.OfData(kind, item) }
-            : sight with { Fields = FieldsOf(record, kind, content, item.Body) };
+            ? seen with { IsBulky = true, Fields = FieldSelection.OfData(kind, item) }
+            : seen with { Fields = FieldsOf(record, kind, content, item.Body) };
     }
+
+    /// <summary>
+    /// A read with those of this site's own fields that have lost their values. A read shows the common values otherwise.
+    /// </summary>
+    public WatchedRead WithOwnValues(ReplicantRecord record, WatchedRead read) =>
+        read is { Fields: { } fields, IsBulky: false, Read.Content: { } content }
+        && instance.Contents.OwnFields?.OverwrittenIn(record, content) is [_, ..] paths
+            ? read with { Fields = fields.WithOverwritten(paths, context.Site) }
+            : read;
 
     /// <summary>The fields in the response to a change; null unless that is a JSON object.</summary>
     public ReplicaFields? FieldsIn(ReplicantRecord record, DecodedOperation operation, BufferedResponse? response)
@@ -113,12 +122,12 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
     private ReplicaFields? FieldsOf(ReplicantRecord record, ResourceProfile kind, ResourceContent content, ReadOnlyMemory<byte> body) =>
         FieldSelection.Of(kind, record.Key, [.. variants.VaryingFields(record), .. kind.Fixed], content, body);
 
-    private static LookState StateOf(ServiceReply reply) => reply.Response?.Status switch
+    private static ObservedState StateOf(ServiceReply reply) => reply.Response?.Status switch
     {
-        200 => LookState.Present,
-        404 or 410 => LookState.Gone,
-        null => LookState.Unknown,
-        var status when ServiceStatus.IsBusy(status.Value) && status != 501 => LookState.Unknown,
-        _ => LookState.Unreadable,
+        200 => ObservedState.Present,
+        404 or 410 => ObservedState.Gone,
+        null => ObservedState.Unknown,
+        var status when ServiceStatus.IsBusy(status.Value) && status != 501 => ObservedState.Unknown,
+        _ => ObservedState.Unreadable,
     };
 }

@@ -23,12 +23,13 @@ internal sealed class ResultReader(ReplicationContext context, LocalInstance ins
     private readonly ExpiringMap<string, bool> _echoes = new(KindsMax, TimeSpan.MaxValue, context.Time);
 
     /// <summary>Reads a replica as an operation's user. Where that user may only write, an agent that can assert itself reads.</summary>
-    public async Task<Sight> LookAsync(ReplicantRecord record, DecodedOperation operation, bool isBulky, CancellationToken cancellation)
+    public async Task<WatchedRead> ObserveAsync(
+        ReplicantRecord record, DecodedOperation operation, bool isBulky, CancellationToken cancellation)
     {
-        var sight = await viewer.ReadAsync(record, operation, isBulky, cancellation);
-        return sight.Reply.Response is { Status: 401 or 403 } && Principal.HasOperators(operation.Profile)
+        var seen = await viewer.ReadAsync(record, operation, isBulky, cancellation);
+        return seen.Reply.Response is { Status: 401 or 403 } && Principal.HasOperators(operation.Profile)
             ? await viewer.ReadAsync(record, viewer.AsOperator(record), isBulky, cancellation)
-            : sight;
+            : seen;
     }
 
     /// <summary>Whether the response to an operation may stand for a read.</summary>
@@ -45,17 +46,17 @@ internal sealed class ResultReader(ReplicationContext context, LocalInstance ins
     }
 
     /// <summary>Reads the replica, and learns whether the response would have done.</summary>
-    public async Task<Sight> ReadAsync(ReplicantRecord record, DecodedOperation operation, ReplicaFields? response, bool isBulky)
+    public async Task<WatchedRead> ReadAsync(ReplicantRecord record, DecodedOperation operation, ReplicaFields? response, bool isBulky)
     {
-        var sight = await LookAsync(record, operation, isBulky, context.Closing);
-        if (sight is { State: LookState.Present, IsBulky: false, Fields: { } read })
+        var seen = await ObserveAsync(record, operation, isBulky, context.Closing);
+        if (seen is { State: ObservedState.Present, IsBulky: false, Fields: { } read })
         {
             var isSame = response is { All.Count: > 0 }
                 && response.PathsDifferingFrom(read).All(path => response[path] is { LooksOwn: true } && read[path] is not null);
             _echoes.Set(KindOf(operation), isSame);
         }
 
-        return sight;
+        return seen;
     }
 
     /// <summary>The same for all requests of one method to one kind of resource, or to one path below it.</summary>

@@ -2,6 +2,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -47,9 +48,9 @@ internal sealed record WriteParts
 
     public required ReplicaProbe Probe { get; init; }
 
-    public required Reconciler Reconciler { get; init; }
+    public required RepairExecutor Repairs { get; init; }
 
-    public required FailedReplicaRetrier Retrier { get; init; }
+    public required Reconciler Reconciler { get; init; }
 
     public required IPassingRequests Passing { get; init; }
 

@@ -136,7 +136,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public AdoptEqual AdoptEqual { get; } = new();
 
-    public PreflightCreate PreflightCreate => new(parts.Preflight, parts.DryRuns, parts.Reconciler);
+    public PreflightCreate PreflightCreate => new(parts.Preflight, parts.DryRuns, parts.Repairs);
 
     public AwaitNeedsOfOthers AwaitNeedsOfOthers { get; } = new();
 
@@ -180,7 +180,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public FailForLackingContent FailForLackingContent { get; } = new();
 
-    public HastenRetries HastenRetries => new(parts.Retrier);
+    public HastenRetries HastenRetries => new(parts.Reconciler);
 
     public RepairMissing RepairMissing => new(Repair, AwaitReplicas);
 
@@ -198,9 +198,9 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     private SiteAdmission Admission => new(Context, Groups, Index, parts.Policies);
 
-    private OwnResources Own => new(Context, Instance.Reader, parts.Reconciler);
+    private OwnResources Own => new(Context, Instance.Reader, parts.Repairs);
 
     private WriteNeeds Needs => new(Context, parts.Credentials, parts.DryRuns, parts.NeedFinder, parts.NeedCarrier);
 
-    private ScopedRepair Repair => new(parts.Reconciler, parts.Credentials);
+    private ScopedRepair Repair => new(parts.Repairs, parts.Credentials);
 }

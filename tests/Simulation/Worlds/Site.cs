@@ -425,7 +425,7 @@ internal sealed partial class Site
         private Task ServeLinkAsync(InboundStream inbound)
         {
             var what = $"{_site.Name} is called for {inbound.Opening.Service}";
-            if (inbound.Opening.Service is not (ReplicaProbe.LinkService or LookCalls.LinkService)) _world.Stores?.OnWork(what);
+            if (inbound.Opening.Service is not (ReplicaProbe.LinkService or VerdictCalls.LinkService)) _world.Stores?.OnWork(what);
             else _world.Stores?.OnComparison(inbound.FromSite, ReportsDifference(inbound.FromSite), what);
             if (inbound.Opening.Service == TransferService.LinkService) _site.OnTransferFrom(_world.SiteNamed(inbound.FromSite));
             var origin = new ExchangeOrigin

@@ -231,11 +231,14 @@ public sealed class ArchitectureTests
     [InlineData("RepairObserver")]
     [InlineData("RepairObstacles")]
     [InlineData("ReplicaChecks")]
+    [InlineData("FullComparison")]
+    [InlineData("LocalObserver")]
+    [InlineData("ReplicaJudge")]
     [InlineData("ApplyReads")]
     [InlineData("NoOpWriteFilter")]
     public void An_observer_cannot_repair(string observer)
     {
-        foreach (var name in (string[])["Reconciler", "ReplicaAdopter", "ReplicaOverwriter"])
+        foreach (var name in (string[])["RepairExecutor", "ReplicaAdopter", "ReplicaOverwriter"])
         {
             var actor = Types.Single(type => type.Name == name);
             Assert.DoesNotContain($"{actor.Namespace}.{actor.Name}", Types.Single(type => type.Name == observer).Types);

@@ -2,7 +2,11 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Proto.Http;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
@@ -111,7 +115,7 @@ public sealed class SickRevisionTests : CommandedSites
         Assert.Equal(values, Values);
         Assert.Contains("may have been executed at Site2", (await held).Content, StringComparison.Ordinal);
         await AskAsync("Site1", "PATCH", Key, "{'value':'new'}");
-        await Sites.PassAsync(3 * GivenUpChanges.PauseMinMs);
+        await Sites.PassAsync(3 * ReconcileRules.GivenUpPauseMs);
         Assert.Equal(("new, new, new", 0), (Values, await CountOperationsAsync()));
     }
 

@@ -2,7 +2,11 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
@@ -68,7 +72,7 @@ public sealed class SickServiceTests : CommandedSites
 
         // No comparison vouches for a replica that differs.
         Assert.Equal("Site2 differs colour", await CheckAsync());
-        await Sites.PassAsync(3 * GivenUpChanges.PauseMinMs);
+        await Sites.PassAsync(3 * ReconcileRules.GivenUpPauseMs);
         Assert.Equal("givenUp: skipped, unverified, skipped", await StateOfAsync(id));
         var member = Sites["Site3"].Replication!.Vitals.Read().Members.Single(static one => one.Site == "Site2");
         Assert.Equal((1, 0, 0), (member.GivenUp.Count, member.Failed.Count, member.InDoubt.Count));
@@ -168,7 +172,7 @@ public sealed class SickServiceTests : CommandedSites
         Assert.Equal("givenUp: skipped, unverified, skipped", await StateOfAsync(id));
 
         if (byPerson) Assert.Equal("", await CheckAsync());
-        else await Sites.PassAsync(GivenUpChanges.PauseMinMs + 3000);
+        else await Sites.PassAsync(ReconcileRules.GivenUpPauseMs + 3000);
 
         Assert.Equal("givenUp: skipped, skipped, skipped", await StateOfAsync(id));
         Assert.False(Sites["Site1"].Replication!.Index.Skipped.Has(Sites["Site1"].Replication!.Status.Records("", 1).Items[0], "Site2"));
@@ -181,7 +185,7 @@ public sealed class SickServiceTests : CommandedSites
         var id = await DoubtAsync(executes: false, "POST", $"{Tea}/move");
         await WithinAsync(2000, "Site1", "PATCH", Tea, "{'price':3}");
 
-        await Sites.PassAsync(4 * GivenUpChanges.PauseMinMs);
+        await Sites.PassAsync(4 * ReconcileRules.GivenUpPauseMs);
         Assert.Equal("givenUp: skipped, unverified, skipped", await StateOfAsync(id));
         await CheckAsync();
         Assert.Equal("givenUp: skipped, skipped, skipped", await StateOfAsync(id));
@@ -324,12 +328,12 @@ public sealed class SickServiceTests : CommandedSites
         var id = (await WithinAsync(10_000, "Site2", "DELETE", Tea)).Field("Cheops-Operation")!;
         Sites["Site2"].Services["shop"] = working;
         await WithinAsync(2000, "Site1", "PATCH", Tea, "{'price':3}");
-        await Sites.PassAsync(4 * GivenUpChanges.PauseMinMs);
+        await Sites.PassAsync(4 * ReconcileRules.GivenUpPauseMs);
         Assert.Equal(("3, none, 3", "givenUp: skipped, unverified, skipped"), (Seen("price"), await StateOfAsync(id)));
 
         await SucceedsAsync(CommandAsync("mend", "site=Site2"));
 
-        await Sites.PassAsync(4 * GivenUpChanges.PauseMinMs);
+        await Sites.PassAsync(4 * ReconcileRules.GivenUpPauseMs);
         Assert.Equal(("3, 3, 3", "givenUp: skipped, skipped, skipped"), (Seen("price"), await StateOfAsync(id)));
     }
 

@@ -53,7 +53,7 @@ internal sealed class EffectHandler(
                 break;
             case Finished { Operation: var finished }:
                 if (_hasReplicas) parts.Index.Store.Flush(founding.Id, finished.Key);
-                if (_hasReplicas && !dispatcher.IsNew(finished.Index)) DoubtBaseline(finished.View);
+                if (_hasReplicas) NoteEffect(finished);
                 payloads.Release(finished, dispatcher.IsAwaited(finished.Id));
                 dispatcher.Forget(finished.View);
                 if (_hasReplicas) replicas.DropIfLost(finished);
@@ -88,11 +88,9 @@ internal sealed class EffectHandler(
         dispatcher.WakeBlocked();
     }
 
-    // A crash may have lost the renewal of the baseline. The group soon forgets a finished operation, and then nothing else shows that.
-    private void DoubtBaseline(OperationView finished)
+    private void NoteEffect(OperationState finished)
     {
-        if (finished.Kind == OperationKind.Update && finished.HasRenewedAt(parts.Site))
-            parts.Index.Notes.DoubtIfOlder(finished.Key, finished.AtUnixMs);
+        if (finished.View.HasRenewedAt(parts.Site)) parts.Index.Notes.NoteFinished(finished.View, !dispatcher.IsNew(finished.Index));
     }
 
     // What only ends a tie between resources is always taken.

@@ -202,7 +202,7 @@ internal sealed class OperationDispatcher
             if (run.MayBeExecuted || !IsAwaited(state.Id)) await _member.CaughtUpAsync();
             if (run.MayBeExecuted && run.IsNext) _parts.InFlight.NoteEarlierRun(state.Key);
             if (run.MayBeExecuted) await _parts.InFlight.EarlierRunOverAsync();
-            if (run.WhyNotAllowed is null) await _parts.Index.Unverified.LookedAtAsync(state.Key).OrCancelled(_parts.Closing);
+            if (run.WhyNotAllowed is null) await _parts.Index.Unverified.ObservedAsync(state.Key).OrCancelled(_parts.Closing);
 
             // A replica that the table could not take yet would pass for missing.
             await _group.TableCaughtUpAsync(_parts.Closing);

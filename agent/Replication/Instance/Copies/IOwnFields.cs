@@ -21,6 +21,17 @@ internal interface IOwnFields
     /// <summary>A representation of the replica, with meta-ids, with the common values.</summary>
     ReadOnlyMemory<byte> ToCommon(ReplicantKey key, ReadOnlyMemory<byte> representation);
 
+    /// <summary>The paths of the own fields that a read does not show as users have set them.</summary>
+    List<string> OverwrittenIn(ReplicantRecord record, ResourceContent content);
+
+    /// <summary>Gives the replica the own values again that it has lost. What fails is tried again in the background.</summary>
+    /// <exception cref="IOException">The replica cannot be read now.</exception>
+    Task RestoreAsync(ReplicantRecord record);
+
+    /// <summary>Takes what the replica has in its own fields for the values that users have set.</summary>
+    /// <exception cref="IOException">The replica cannot be read now, or the table does not take them.</exception>
+    Task AcceptAsync(ReplicantRecord record);
+
     /// <summary>Another site's content with this site's values in each field that is the own of either.</summary>
     ResourceContent Align(ResourceProfile resource, ResourceContent own, ResourceContent wanted);
 

@@ -1,10 +1,15 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -192,7 +197,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         var (change, request) = (attempt.Change, attempt.Request!);
         if ((!change.Creates.IsEmpty && !attempt.IsOfReplica) || attempt.MayRevive)
             return attempt.Skip(0, "the resource was deleted before the operation was executed");
-        if (request.IsRepair() && request.RepairsAt(_site) && attempt.IsConcurrent)
+        if (request.IsRepair() && request.RepairsAt(_site) && attempt.IsConcurrent && MayUndoChange(attempt, request))
             return attempt.Fail(409, $"{_site} has changes that the repair did not know. Run the repair again");
         if (attempt.IsForgotten && parts.Shared.Journal.Find(request.Id) is null && !request.IsRepair())
             return Note($"{_site} has lost data and may have executed the action before, so it skips the action", 0, Deviation.Yields);
@@ -222,6 +227,24 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             // A refusal that no other change explains must not undo the action where it has run.
             edit.Mark(Deviation.Reordered | (attempt.IsConcurrent ? deviation : Deviation.Yields));
         });
+    }
+
+    // A repair of some fields undoes only what has changed those, or has replaced what they are in.
+    private bool MayUndoChange(ChangeAttempt repair, Operation request)
+    {
+        if (request.RepairedFields() is not { } named || !request.BodyHash.IsEmpty
+            || ResourceContent.Decode(request.Body.Span) is not { IsJson: true } wanted)
+        {
+            return true;
+        }
+
+        return _store.Read(() => repair.Slot.Record.Touched.Exists(Concerns) || repair.Slot.Record.Changes.Any(other =>
+            other.Dot != repair.Change.Dot && !repair.Change.Basis.Covers(other.Dot)
+            && (other.Kind is not (ChangeKind.Values or ChangeKind.Action or ChangeKind.Reassertion) || other.Request?.IsRepair() == true
+                || other.Values.Any(value => value.Kind != FieldKind.Leaf || Concerns(value.Path)))));
+
+        bool Concerns(string path) => FieldPointer.IsOpaque(path) || FieldNames.Covering(path, named.Contains) is not null
+            || DocumentEditor.At(wanted.Item, path) is JsonObject or JsonArray;
     }
 
     private bool IsWholeRepairByPerson(Operation request) =>

@@ -15,7 +15,7 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// A create over 256 KiB is not checked. Nor is a PUT of a part of a replicant: it overwrites what another site has at that path, even with
 /// <c>If-None-Match: *</c>.
 /// </remarks>
-internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reconciler reconciler) : IWriteStep
+internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, RepairExecutor repairs) : IWriteStep
 {
     /// <summary>Whether a write is a create for sites that a scope has chosen.</summary>
     /// <remarks>A part goes where its owner is, and a replacement where its predecessor was, whatever a site would say.</remarks>
@@ -36,7 +36,7 @@ internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reco
         var adoptsEqual = OperationHeaders.NameConflictPolicyOf(write.Operation) == NameConflictPolicy.AdoptIfEqual;
         if (await preflight.AskAsync(write.Operation, sites, responded) is not { } refusal) return null;
         var problem = adoptsEqual && refusal is { Status: 409, HasAnotherId: false }
-            ? await reconciler.WhyNotEqualAsync(write.Operation, sites)
+            ? await repairs.WhyNotEqualAsync(write.Operation, sites)
             : ReplicationProblems.RefusedInPreflight(refusal);
         if (problem is null) return null;
 

@@ -5,10 +5,10 @@ using Cheops.Agent.Replication.Writes.Context;
 
 namespace Cheops.Agent.Replication.Writes.Admit;
 
-/// <summary>Runs the reconciler for the resource of a write, on behalf of the write's client.</summary>
-internal sealed class ScopedRepair(Reconciler reconciler, SealedCredentials credentials)
+/// <summary>Runs a repair for the resource of a write, on behalf of the write's client.</summary>
+internal sealed class ScopedRepair(RepairExecutor repairs, SealedCredentials credentials)
 {
-    /// <inheritdoc cref="Reconciler.ReconcileAsync"/>
+    /// <inheritdoc cref="RepairExecutor.RepairAsync"/>
     public Task<RepairResult> RunAsync(WriteContext write, ISiteGroup group, IClientVerdict? verdict = null)
     {
         var operation = write.Operation;
@@ -19,6 +19,6 @@ internal sealed class ScopedRepair(Reconciler reconciler, SealedCredentials cred
             IsForwarded = write.Request.Exchange.Origin.Link is not null,
             Operator = operation.Operator,
         };
-        return reconciler.ReconcileAsync(request, write.Cancellation);
+        return repairs.RepairAsync(request, write.Cancellation);
     }
 }

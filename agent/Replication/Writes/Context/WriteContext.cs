@@ -156,10 +156,10 @@ internal sealed class WriteContext(
     /// <summary>Cancelled when the client has waited long enough for a decision.</summary>
     public CancellationToken Cancellation => _deadline?.Token ?? default;
 
-    /// <summary>Whether the reconciler may look at this site's resource before the write is ordered.</summary>
+    /// <summary>Whether a repair may read this site's resource before the write is ordered.</summary>
     public bool MayAdopt { get; set; } = true;
 
-    /// <summary>What the reconciler has done for the write's resource before the write; null for nothing.</summary>
+    /// <summary>What a repair has done for the write's resource before the write; null for nothing.</summary>
     public RepairResult? Adoption { get; set; }
 
     /// <summary>Whether the write repeats an earlier change that was reverted since.</summary>

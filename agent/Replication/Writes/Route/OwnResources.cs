@@ -8,7 +8,7 @@ using Cheops.Proto.Problems;
 namespace Cheops.Agent.Replication.Writes.Route;
 
 /// <summary>Protects a resource of this site's own that has the name of a replicant of which the site has no replica.</summary>
-internal sealed class OwnResources(ReplicationContext context, ReplicaReader reader, Reconciler reconciler)
+internal sealed class OwnResources(ReplicationContext context, ReplicaReader reader, RepairExecutor repairs)
 {
     /// <summary>Whether this site has a resource under an operation's name; null when its service does not say.</summary>
     public async Task<bool?> ExistsAsync(DecodedOperation operation) =>
@@ -38,7 +38,7 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
         }
 
         if (record is not null && operation is { Kind: OperationKind.Create, Method: "POST" })
-            return await reconciler.WhyNotEqualAsync(operation, record.LocalIds.Keys);
+            return await repairs.WhyNotEqualAsync(operation, record.LocalIds.Keys);
         return ReplicationProblems.ReplicaLost(
             $"the replica of {key} at {site} has just been found missing. Nothing was done at any site: retry the request"
             + (holders.Length > 0 ? $", and {holders} will decide it" : ""));

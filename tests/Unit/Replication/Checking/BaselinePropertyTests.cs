@@ -55,7 +55,7 @@ public sealed class BaselinePropertyTests
         var (noted, look) = (note.Encode(), LookOf("Site1", leaves, isChanged: false, chance).Encode());
         var effect = new OperationEffect([new(1, default, 2, 3)]).Encode();
         Assert.All(Enumerable.Range(0, noted.Length), length => Assert.Null(ReplicaNote.Decode(noted[..length])));
-        Assert.All(Enumerable.Range(0, look.Length), length => Assert.Null(SiteLook.Decode("Site1", look[..length])));
+        Assert.All(Enumerable.Range(0, look.Length), length => Assert.Null(SiteObservation.Decode("Site1", look[..length])));
         Assert.All(Enumerable.Range(0, effect.Length), length => Assert.Null(OperationEffect.Decode(effect.AsMemory(0, length))));
     }
 
@@ -79,10 +79,10 @@ public sealed class BaselinePropertyTests
         new Baseline([], [(byte)site[^1]], IsComplete: true).With(new(leaves), leaves.Select(leaf => Renewal.Of(leaf.Path, default)));
 
     // A look crosses the link as bytes.
-    private static SiteLook LookOf(string site, List<Leaf> leaves, bool isChanged, Random chance)
+    private static SiteObservation LookOf(string site, List<Leaf> leaves, bool isChanged, Random chance)
     {
-        var look = new SiteLook(site, LookState.Present) { Marks = LookMarks.Trusted | LookMarks.Written }
+        var look = new SiteObservation(site, ObservedState.Present) { Marks = ObservationMarks.Trusted | ObservationMarks.Written }
             .With(new(isChanged ? Changed(leaves, chance) : leaves), BaselineOf(leaves, site), "key"u8);
-        return SiteLook.Decode(site, look.Encode())!;
+        return SiteObservation.Decode(site, look.Encode())!;
     }
 }

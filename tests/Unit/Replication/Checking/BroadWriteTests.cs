@@ -12,7 +12,7 @@ namespace Cheops.Tests.Unit.Replication.Checking;
 public sealed class BroadWriteTests : CheckedShops
 {
     private const string Reprice = "/actions/reprice";
-    private const int RepairMs = RoundMs + (2 * SelfRepair.PauseMs);
+    private const int RepairMs = RoundMs + (2 * ReconcileRules.RepairPauseMs);
 
     public BroadWriteTests() => Sites["Site1"].Drift = DriftMode.Repair;
 

@@ -36,7 +36,7 @@ public sealed class DescribedBroadWriteTests() : CheckedShops(Kinds)
 
         await SendAsync(method, target, "{}");
         Assert.Equal("9 7 7", Prices());
-        await Sites.PassAsync(RoundMs + (2 * SelfRepair.PauseMs));
+        await Sites.PassAsync(RoundMs + (2 * ReconcileRules.RepairPauseMs));
         Assert.Equal(prices, Prices());
     }
 
@@ -54,7 +54,7 @@ public sealed class DescribedBroadWriteTests() : CheckedShops(Kinds)
 
         await CrashAsync("Site1");
         await StartAsync("Site1");
-        await Sites.PassAsync(RoundMs + (2 * SelfRepair.PauseMs));
+        await Sites.PassAsync(RoundMs + (2 * ReconcileRules.RepairPauseMs));
         Assert.Equal("9 7 7", Prices());
         Assert.Contains("possibly by POST /items", VitalsAt("Site1").Findings.Single().Text, StringComparison.Ordinal);
     }

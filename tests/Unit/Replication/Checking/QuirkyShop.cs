@@ -40,6 +40,9 @@ internal sealed class QuirkyShop(string site)
     {
         if (Demands.Length > 0 && asked.Field(Demands) is null) return PairOfSites.Answer(401, "{}");
         var (method, path) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?')[0]);
+        if (path.Split('/') is ["", "items", var of, var below] && Items.GetValueOrDefault(of) is { } parent)
+            return RespondBelow(parent, below, method, asked.Content);
+
         var (name, item) = (path[(path.LastIndexOf('/') + 1)..], Items.GetValueOrDefault(path[(path.LastIndexOf('/') + 1)..]));
         if (method is "GET" or "HEAD") Reads++;
         if (path == "/items") return PairOfSites.Answer(200, "[]");
@@ -55,6 +58,15 @@ internal sealed class QuirkyShop(string site)
         _writes++;
         return item is null && MakesKeys ? PairOfSites.Answer(201, $$"""{"key":"made up by {{site}}"}""")
             : PairOfSites.Answer(item is null ? 201 : 200, "true");
+    }
+
+    // A sale is an action, and each field has a path of its own.
+    private static string RespondBelow(JsonObject item, string below, string method, string body)
+    {
+        if (method == "POST" && below == "sell") item["stock"] = (int)item["stock"]! - 1;
+        else if (method == "PUT") item[below] = JsonNode.Parse(body);
+        else return PairOfSites.Answer(404, "{}");
+        return PairOfSites.Answer(200, "true");
     }
 
     private string Shown(JsonObject item) => Wraps ? $$"""{"data":{{item.ToJsonString()}},"writes":{{_writes}}}""" : item.ToJsonString();

@@ -100,6 +100,6 @@ public sealed class RefusedValueTests : CheckedShops
     private async Task LetRepairAsync()
     {
         await CommandAsync("check", site: "Site2");
-        await Sites.PassAsync(Lasting + RoundMs + (2 * SelfRepair.PauseMs));
+        await Sites.PassAsync(Lasting + RoundMs + (2 * ReconcileRules.RepairPauseMs));
     }
 }

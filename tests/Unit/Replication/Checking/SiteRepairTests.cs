@@ -1,7 +1,9 @@
 using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 
 namespace Cheops.Tests.Unit.Replication.Checking;
 
@@ -140,11 +142,11 @@ public sealed class SiteRepairTests : CheckedShops
     {
         Sites["Site2"].Drift = DriftMode.Repair;
         await CreateAsync();
-        for (var repairs = 0; repairs <= SelfRepair.RepairsMax; repairs++)
+        for (var repairs = 0; repairs <= RepairBudget.RepairsMax; repairs++)
         {
             Assert.Equal("7 7 7", Prices());
             At("Site2").Items["tea"]["price"] = 9;
-            await Sites.PassAsync(RoundMs + SelfRepair.PauseMs);
+            await Sites.PassAsync(RoundMs + ReconcileRules.RepairPauseMs);
         }
 
         Assert.Equal("7 9 7", Prices());

@@ -15,7 +15,7 @@ namespace Cheops.Agent.Replication.Reconciliation;
 /// Brings a group's sites to what this site has of a resource: it observes, has <see cref="RepairPlanner"/> plan, and acts. It acts through
 /// the group's order like any write. This is how an existing resource becomes a replicant, and how a lost replica comes back.
 /// </summary>
-internal sealed class Reconciler
+internal sealed class RepairExecutor
 {
     private readonly ReplicationContext _context;
     private readonly ResourceIndex _index;
@@ -25,7 +25,7 @@ internal sealed class Reconciler
     private readonly ReplicaAdopter _adopter;
     private readonly string _site;
 
-    public Reconciler(
+    public RepairExecutor(
         ReplicationContext context, ResourceIndex index, BlobStore blobs, LocalInstance instance, ReplicaProbe probe, Preflight preflight)
     {
         (_context, _index, _site) = (context, index, context.Site);
@@ -37,7 +37,7 @@ internal sealed class Reconciler
 
     /// <exception cref="GroupException">The group has no quorum.</exception>
     /// <exception cref="IOException">This site's service cannot be asked.</exception>
-    public async Task<RepairResult> ReconcileAsync(RepairRequest request, CancellationToken cancellation)
+    public async Task<RepairResult> RepairAsync(RepairRequest request, CancellationToken cancellation)
     {
         var group = request.Group;
         await _context.AwaitReportsAsync(group, request.Key);
@@ -60,6 +60,8 @@ internal sealed class Reconciler
         if ((WhyNoSource(request, known, plan) ?? await _obstacles.WhyNotCarriedOutAsync(facts, plan)) is { } refusal)
             return new(null, refusal, facts.Observations);
 
+        // A copy has the whole state, and would lack a change that is under way.
+        if (request.MayRunBesideChanges && plan.RecordsAdoption && !group.BacklogOf(request.Key).IsSettled) return new(known);
         return await ActAsync(facts, plan, cancellation);
     }
 
@@ -103,14 +105,15 @@ internal sealed class Reconciler
         var group = request.Group;
 
         // An unfinished operation may be the very one that creates a replica.
-        if (known?.LocalIds.ContainsKey(_site) == false || !group.BacklogOf(known?.Key ?? request.Key).IsSettled) return new(known);
+        var backlog = group.BacklogOf(known?.Key ?? request.Key);
+        var isReady = backlog.IsSettled || (request.MayRunBesideChanges && backlog.HasOnlyChanges);
+        if (known?.LocalIds.ContainsKey(_site) == false || !isReady) return new(known);
         if (known is null) return null;
 
         // What the site had before is not the replicant's state.
         if (known.IsUnconfirmedAt(_site)) return new(null, ReplicationProblems.NotAdopted(Containers.Describe(known.Key, _site)));
 
         // A replica that is behind would take the others back with it.
-        var backlog = group.BacklogOf(known.Key);
         var lacksLater = backlog.IsUnverifiedAt(_site) && backlog.Failed.Any(one => !one.IsGivenUp && one.StepAt(_site) == SiteStep.Failed);
         if (lacksLater || backlog.HasLapsedAt(_site) || _index.Unverified.Find(known.Key) is { HasLapsed: true })
         {

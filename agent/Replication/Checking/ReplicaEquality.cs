@@ -1,10 +1,11 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Reconciliation;
+namespace Cheops.Agent.Replication.Checking;
 
 /// <summary>Refuses a change of operator unless a comparison shows a replicant's replicas equal.</summary>
 internal sealed class ReplicaEquality(ReplicationContext context, ReplicaChecks checks)

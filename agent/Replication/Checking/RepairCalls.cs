@@ -9,18 +9,17 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Checking;
 
-/// <summary>A replicant of a site that is to be mended, and a site that has a replica of it.</summary>
+/// <summary>A replicant of a site that is to be repaired, and a site that has a replica of it.</summary>
 /// <param name="Key">The replicant.</param>
 /// <param name="Holder">That site.</param>
 /// <param name="Rank">Its place in the order of needs: containers first, and then as they were made.</param>
-internal sealed record MendItem(ReplicantKey Key, string Holder, long Rank);
+internal sealed record RepairItem(ReplicantKey Key, string Holder, long Rank);
 
 /// <summary>
-/// Lets any site have another one mended. Only a site with a right replica can start a repair, so the work is done there.
+/// Lets any site have another one repaired. Only a site with a right replica can start a repair, so the work is done there.
 /// </summary>
 /// <remarks>A site is served only if all sites of the replicant allow it to write: it could make the same changes as a client.</remarks>
-internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaMender mender)
-    : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+internal sealed class RepairCalls(ReplicationContext context, GroupRegistry groups, ResourceIndex index, VerdictRepairer repairer)
 {
     public const string LinkService = "cheops.repairs";
 
@@ -30,21 +29,16 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
     /// <summary>Most sites that are asked for the replicants of one site.</summary>
     public const int AskedMax = 256;
 
-    private const string ListPath = "/list", MendPath = "/mend", FromPath = "/from";
+    public const string ListPath = "/list", RepairPath = "/mend", FromPath = "/from";
 
     private readonly AgentClient _client =
         context.ClientOf(LinkService, new(Bounds.ComparedSizeMax, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs));
 
-    /// <summary>
-    /// Runs <c>repair</c> here for another site's operator, with or without <c>--recreate</c>. It gives the API's response.
-    /// </summary>
-    public Func<ReplicantKey, bool, Task<ApiAnswer>>? Repair { get; set; }
-
     /// <summary>The replicants of a site that one of some sites is to see to: the first of them that has a replica.</summary>
     /// <exception cref="IOException">The holder cannot be asked.</exception>
-    public async Task<List<MendItem>> ListAsync(string holder, string site, string service, string[] asked)
+    public async Task<List<RepairItem>> ListAsync(string holder, string site, string service, string[] asked)
     {
-        var all = new List<MendItem>();
+        var all = new List<RepairItem>();
         for (var (after, isLast) = (0UL, false); !isLast;)
         {
             var request = new EntryWriter().Text(site).Text(service).Texts(asked).Number((long)after);
@@ -58,11 +52,12 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         return all;
     }
 
-    /// <summary>Has a site's replica mended, at a holder or else at the site that the holder names as right.</summary>
-    public async Task<MendResult> MendAsync(string holder, ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
+    /// <summary>Has a site's replica repaired, at a holder or else at the site that the holder names as right.</summary>
+    public async Task<SiteRepairResult> RepairAsync(
+        string holder, ReplicantKey key, string site, RepairMode mode, CancellationToken cancellation)
     {
-        var result = await MendAtAsync(holder, key, site, mode, cancellation);
-        return result.Source.Length > 0 ? await MendAtAsync(result.Source, key, site, mode, cancellation) : result;
+        var result = await RepairAtAsync(holder, key, site, mode, cancellation);
+        return result.Source.Length > 0 ? await RepairAtAsync(result.Source, key, site, mode, cancellation) : result;
     }
 
     /// <summary>Has a site run <c>repair</c>, and returns its API's status and body.</summary>
@@ -74,8 +69,17 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         return reader.IsWhole && status is >= 200 and < 600 ? (status, body) : throw Malformed(source);
     }
 
-    /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    /// <summary>The other side of these calls.</summary>
+    /// <param name="repairFromHere">Runs <c>repair</c> for another site's operator, with or without <c>--recreate</c>.</param>
+    public IAgentService ServiceWith(Func<ReplicantKey, bool, Task<ApiAnswer>> repairFromHere) => new Service(this, repairFromHere);
+
+    private sealed class Service(RepairCalls calls, Func<ReplicantKey, bool, Task<ApiAnswer>> repairFromHere)
+        : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+    {
+        protected override Task<AgentResponse> HandleAsync(AgentRequest request) => calls.HandleAsync(request, repairFromHere);
+    }
+
+    private async Task<AgentResponse> HandleAsync(AgentRequest request, Func<ReplicantKey, bool, Task<ApiAnswer>> repairFromHere)
     {
         var body = request.Body.GetValueOrDefault();
         if (request.Target == ListPath) return List(request.Site, body) is { IsEmpty: false } page ? AgentResponse.Binary(page) : new(400);
@@ -87,11 +91,11 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         if (WhyNotAllowed(request.Site, record) is { } reason) return AgentResponse.Text(403, reason);
         if (request.Target == FromPath)
         {
-            var answer = await Repair!(key, flag != 0);
+            var answer = await repairFromHere(key, flag != 0);
             return AgentResponse.Binary(new EntryWriter().Small(answer.Status).Bytes(answer.Body.Span).Written);
         }
 
-        var result = await MendAtAsync(context.Site, key, site, (MendMode)flag, context.Closing);
+        var result = await RepairAtAsync(context.Site, key, site, (RepairMode)flag, context.Closing);
         return AgentResponse.Binary(
             new EntryWriter().Byte((byte)result.State).Text(Excerpts.Of(result.Detail)).Text(result.Source).Written);
     }
@@ -99,9 +103,9 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
     private static (ReplicantKey Key, string Site, byte Flag)? Parse(string target, ReadOnlyMemory<byte> body)
     {
         var reader = new EntryReader(body);
-        var (key, site) = (ReplicantKey.Read(ref reader), target == MendPath ? reader.Text(Bounds.SiteNameLengthMax) : "");
+        var (key, site) = (ReplicantKey.Read(ref reader), target == RepairPath ? reader.Text(Bounds.SiteNameLengthMax) : "");
         var flag = reader.Byte();
-        return reader.IsWhole && target is MendPath or FromPath && Enum.IsDefined((MendMode)flag) ? (key, site, flag) : null;
+        return reader.IsWhole && target is RepairPath or FromPath && Enum.IsDefined((RepairMode)flag) ? (key, site, flag) : null;
     }
 
     private string? WhyNotAllowed(string asker, ReplicantRecord record) => asker == context.Site
@@ -116,7 +120,7 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         var (asked, after) = (reader.Texts(AskedMax, Bounds.SiteNameLengthMax).ToHashSet(), (ulong)reader.Number());
         if (!reader.IsWhole) return default;
 
-        var nearest = new PriorityQueue<MendItem, ulong>();
+        var nearest = new PriorityQueue<RepairItem, ulong>();
         index.Visit(record =>
         {
             var holder = record.LocalIds.Keys.FirstOrDefault(one => one != site && asked.Contains(one)) ?? site;
@@ -136,33 +140,34 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
 
     private static ulong PlaceOf(ReplicantKey key) => (ulong)Digests.Of(key.Write(new()).Written.Span) >> 1;
 
-    private static List<MendItem> ReadPage(string holder, ReadOnlyMemory<byte> page)
+    private static List<RepairItem> ReadPage(string holder, ReadOnlyMemory<byte> page)
     {
         var reader = new EntryReader(page);
-        var items = new List<MendItem>();
+        var items = new List<RepairItem>();
         for (var left = reader.Count(PageSize); left > 0; left--) items.Add(new(ReplicantKey.Read(ref reader), holder, reader.Number()));
         return reader.IsWhole ? items : throw Malformed(holder);
     }
 
-    private async Task<MendResult> MendAtAsync(string holder, ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
+    private async Task<SiteRepairResult> RepairAtAsync(
+        string holder, ReplicantKey key, string site, RepairMode mode, CancellationToken cancellation)
     {
         try
         {
             if (holder != context.Site)
-                return ReadResult(holder, await CallAsync(holder, MendPath, key.Write(new()).Text(site).Byte((byte)mode)));
+                return ReadResult(holder, await CallAsync(holder, RepairPath, key.Write(new()).Text(site).Byte((byte)mode)));
             using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs, cancellation);
-            return await mender.MendAsync(key, site, mode, deadline.Token);
+            return await repairer.RepairAsync(key, site, mode, deadline.Token);
         }
         catch (Exception e) when (e is IOException or TimeoutException or OperationCanceledException)
         {
-            return new(MendState.Postponed, e is IOException ? e.Message : $"{holder} has not finished the repair in time");
+            return new(RepairState.Postponed, e is IOException ? e.Message : $"{holder} has not finished the repair in time");
         }
     }
 
-    private static MendResult ReadResult(string holder, ReadOnlyMemory<byte> body)
+    private static SiteRepairResult ReadResult(string holder, ReadOnlyMemory<byte> body)
     {
         var reader = new EntryReader(body);
-        var result = new MendResult((MendState)reader.Byte(), reader.Text(Bounds.ResponseExcerptSizeMax))
+        var result = new SiteRepairResult((RepairState)reader.Byte(), reader.Text(Bounds.ResponseExcerptSizeMax))
         {
             Source = reader.Text(Bounds.SiteNameLengthMax),
         };

@@ -2,9 +2,10 @@ using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Reconciliation;
+namespace Cheops.Agent.Replication.Checking;
 
 /// <summary>
 /// Forgets replicants whose replicas have ended at all sites without an operation: with an owner or a container, or by expiry.
@@ -24,7 +25,7 @@ internal sealed class GoneReplicants(GroupRegistry groups, ResourceIndex index, 
             if (await checks.CheckAsync([current], cancellation) is not { Results: [var again] }) return false;
             if (!AreAllGone(group, again.Sites)) return false;
             if (!group.BacklogOf(record.Key).IsSettled) return false;
-            await Reconciler.ForgetAsync(group, current, cancellation);
+            await RepairExecutor.ForgetAsync(group, current, cancellation);
             return index.Find(record.Group, record.Key) is null;
         }
         catch (Exception e) when (e is GroupException or OperationCanceledException)

@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using System.Globalization;
+using Cheops.Agent.Profiles.Observed;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Baselines;
 
-/// <summary>What a look at a replica has shown. Agents send each other the numbers.</summary>
-internal enum LookState : byte
+/// <summary>What an observation of a replica has shown. Agents send each other the numbers.</summary>
+internal enum ObservedState : byte
 {
     /// <summary>The site or its service does not respond.</summary>
     Unknown,
@@ -27,7 +28,7 @@ internal enum LookState : byte
 
 /// <summary>What a site says of its baseline. Agents send each other the numbers.</summary>
 [Flags]
-internal enum LookMarks : byte
+internal enum ObservationMarks : byte
 {
     None = 0,
 
@@ -57,12 +58,12 @@ internal enum LookMarks : byte
 }
 
 /// <summary>One site's part of a verdict. Its values are hashes under a key that was made for that verdict.</summary>
-internal sealed record SiteLook(string Site, LookState State)
+internal sealed record SiteObservation(string Site, ObservedState State)
 {
     /// <summary>Most values of a replica that are compared. Of a larger one only the existence is.</summary>
     public const int LeavesMax = 65_536;
 
-    public LookMarks Marks { get; init; }
+    public ObservationMarks Marks { get; init; }
 
     /// <summary>All values that may be watched, each with its hash for its content.</summary>
     public ImmutableArray<Leaf> Leaves { get; init; } = [];
@@ -73,19 +74,22 @@ internal sealed record SiteLook(string Site, LookState State)
     /// <inheritdoc cref="ReplicaFields.Exempt"/>
     public ImmutableArray<uint> Exempt { get; init; } = [];
 
-    public bool IsComparable => State is LookState.Present or LookState.Gone;
+    public bool IsComparable => State is ObservedState.Present or ObservedState.Gone;
+
+    /// <summary>Whether the replica was read, but another site had a change left. Agents of 0.3.0 take it for any busy one.</summary>
+    public bool IsBesideChanges => State == ObservedState.Busy && !Leaves.IsEmpty;
 
     public bool HasMoved => Watched.Any(static one => (one.Marks & WatchMarks.Moved) != 0);
 
-    public bool Has(LookMarks any) => (Marks & any) != 0;
+    public bool Has(ObservationMarks any) => (Marks & any) != 0;
 
     /// <summary>The names that have any of some marks.</summary>
     public HashSet<uint> Names(WatchMarks any) => [.. Watched.Where(one => (one.Marks & any) != 0).Select(static one => one.Name)];
 
-    /// <summary>The look with a replica's values.</summary>
-    public SiteLook With(ReplicaFields now, Baseline baseline, ReadOnlySpan<byte> key)
+    /// <summary>The observation with a replica's values.</summary>
+    public SiteObservation With(ReplicaFields now, Baseline baseline, ReadOnlySpan<byte> key)
     {
-        if (now.All.Count + now.Exempt.Count > LeavesMax) return this with { Marks = Marks | LookMarks.Bulky };
+        if (now.All.Count + now.Exempt.Count > LeavesMax) return this with { Marks = Marks | ObservationMarks.Bulky };
         var (moved, watched, leaves) = (baseline.MovedIn(now), new List<(uint, WatchMarks)>(), new List<Leaf>());
         foreach (var field in baseline.Fields) watched.Add((field.Name, field.Marks | (moved.Remove(field.Name) ? WatchMarks.Moved : 0)));
         foreach (var added in moved) watched.Add((added, WatchMarks.Moved));
@@ -110,18 +114,18 @@ internal sealed record SiteLook(string Site, LookState State)
     }
 
     /// <summary>Null when it is malformed.</summary>
-    public static SiteLook? Decode(string site, ReadOnlyMemory<byte> bytes)
+    public static SiteObservation? Decode(string site, ReadOnlyMemory<byte> bytes)
     {
         var reader = new EntryReader(bytes);
-        var look = new SiteLook(site, (LookState)reader.Byte()) { Marks = (LookMarks)reader.Byte() };
+        var read = new SiteObservation(site, (ObservedState)reader.Byte()) { Marks = (ObservationMarks)reader.Byte() };
         var (leaves, watched, exempt) = (new List<Leaf>(), new List<(uint, WatchMarks)>(), new List<uint>());
         for (var left = reader.Count(LeavesMax); left > 0 && !reader.Failed; left--)
             leaves.Add(new(reader.Text(Bounds.ComparedSizeMax), reader.Text(2 * sizeof(uint)), reader.Byte() != 0));
         for (var left = reader.Count(LeavesMax + Baseline.FieldsMax); left > 0 && !reader.Failed; left--)
             watched.Add(((uint)reader.Small(), (WatchMarks)reader.Byte()));
         for (var left = reader.Count(LeavesMax); left > 0 && !reader.Failed; left--) exempt.Add((uint)reader.Small());
-        return reader.IsWhole && Enum.IsDefined(look.State) && leaves.TrueForAll(static leaf => leaf.Path.StartsWith('/'))
-            ? look with { Leaves = [.. leaves.DistinctBy(static leaf => leaf.Path)], Watched = [.. watched], Exempt = [.. exempt] }
+        return reader.IsWhole && Enum.IsDefined(read.State) && leaves.TrueForAll(static leaf => leaf.Path.StartsWith('/'))
+            ? read with { Leaves = [.. leaves.DistinctBy(static leaf => leaf.Path)], Watched = [.. watched], Exempt = [.. exempt] }
             : null;
     }
 }

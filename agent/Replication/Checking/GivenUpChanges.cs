@@ -1,41 +1,31 @@
 using System.Text;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Reconciliation;
+namespace Cheops.Agent.Replication.Checking;
 
 /// <summary>Verifies the replicas that may have a change that was given up, by a comparison with one that cannot.</summary>
 /// <remarks>
 /// Each site compares its own in the background. A read need not show what an action has done, so that waits for a person's check. No
 /// comparison reads a path below the item that the profile does not describe, so only a person's skip ends such a change.
 /// </remarks>
-internal sealed class GivenUpChanges
+internal sealed class GivenUpChanges(ReplicationContext context, GroupRegistry groups, ResourceIndex index, FullComparison comparison)
+    : IStandingStep
 {
-    /// <summary>The pause before the first comparison, in which a failing service may recover. It doubles each time.</summary>
-    internal const int PauseMinMs = 30_000;
+    public ReconcileStep Step => ReconcileStep.VerifyGivenUp;
 
-    private const int PauseMaxMs = 600_000;
+    /// <inheritdoc/>
+    public IEnumerable<ReplicantKey> Wanted(List<ReplicantKey> queued) => groups.All.SelectMany(static group => group.Diverged())
+        .Where(IsVerifiedByItself).Select(static operation => operation.Key).Distinct().Take(Bounds.RepairsMax);
 
-    private readonly ReplicationContext _context;
-    private readonly GroupRegistry _groups;
-    private readonly ResourceIndex _index;
-    private readonly ReplicaChecks _checks;
-    private readonly WorkQueue<ReplicantKey> _queue;
-
-    public GivenUpChanges(ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaChecks checks)
+    public async Task<WorkResult> RunAsync(ReplicantKey key)
     {
-        (_context, _groups, _index, _checks) = (context, groups, index, checks);
-        _queue = context.NewQueue<ReplicantKey>(VerifyOwnAsync, new Backoff(PauseMinMs, PauseMaxMs));
-    }
-
-    public void Tick()
-    {
-        var own = _groups.All.SelectMany(static group => group.Diverged()).Where(IsVerifiedByItself);
-        _queue.Sync(own.Select(static operation => operation.Key).Distinct().Take(Bounds.RepairsMax), PauseMinMs);
-        _queue.Tick();
+        if (index.Find(key) is { } record) await VerifyAsync(record, IsVerifiedByItself, context.Closing);
+        return WorkResult.Retry;
     }
 
     /// <summary>Verifies all unverified replicas of a replicant that are equal to a sound one, for a person's check.</summary>
@@ -44,7 +34,7 @@ internal sealed class GivenUpChanges
 
     /// <summary>What a person must do about a site's replica that no comparison can verify; null for nothing.</summary>
     public string? WhyUnverifiable(ReplicantRecord record, string site) =>
-        _groups.Find(record.Group)?.BacklogOf(record.Key).Failed.FirstOrDefault(one => one.IsUnverifiedAt(site) && !IsComparable(one))
+        groups.Find(record.Group)?.BacklogOf(record.Key).Failed.FirstOrDefault(one => one.IsUnverifiedAt(site) && !IsComparable(one))
             is { } hidden
             ? $"no comparison shows what operation {hidden.Id} may have done at {site}. Undo it at that site's service, then run "
                 + $"'cheops operations skip {hidden.Id} --site {site}'"
@@ -61,33 +51,27 @@ internal sealed class GivenUpChanges
     private bool IsComparable(OperationView operation)
     {
         if (operation.IsOfItem) return true;
-        var match = _context.ProfileOf(operation.Key).Paths.Match(Encoding.UTF8.GetBytes(operation.Target.Split('?')[0]));
+        var match = context.ProfileOf(operation.Key).Paths.Match(Encoding.UTF8.GetBytes(operation.Target.Split('?')[0]));
         var action = Encoding.UTF8.GetString(match.Action).TrimEnd('/');
         return match.Resource is { } kind
             && (action.Length == 0 || kind.Actions.ContainsKey(action) || kind.Operations.Any(one => one.Action == action));
     }
 
-    private bool IsVerifiedByItself(OperationView operation) => operation.IsUnverifiedAt(_context.Site) && operation.IsOfItem;
-
-    private async Task<WorkResult> VerifyOwnAsync(ReplicantKey key)
-    {
-        if (_index.Find(key) is { } record) await VerifyAsync(record, IsVerifiedByItself, _context.Closing);
-        return WorkResult.Retry;
-    }
+    private bool IsVerifiedByItself(OperationView operation) => operation.IsUnverifiedAt(context.Site) && operation.IsOfItem;
 
     private async Task VerifyAsync(ReplicantRecord record, Func<OperationView, bool> selects, CancellationToken cancellation)
     {
-        if (_groups.Find(record.Group) is not { } group || group.BacklogOf(record.Key) is var before && !before.Failed.Any(selects)) return;
-        var applied = group.LastAppliedUnixMs(record.Key, _context.Site);
-        var compared = await _checks.CompareAsync(record, withData: true, isUnlimited: false, cancellation);
+        if (groups.Find(record.Group) is not { } group || group.BacklogOf(record.Key) is var before && !before.Failed.Any(selects)) return;
+        var applied = group.LastAppliedUnixMs(record.Key, context.Site);
+        var compared = await comparison.CompareAsync(record, withData: true, isUnlimited: false, cancellation);
 
         // A later change that only some replicas have yet could make them look alike.
         var after = group.BacklogOf(record.Key);
-        if (applied != group.LastAppliedUnixMs(record.Key, _context.Site)) return;
+        if (applied != group.LastAppliedUnixMs(record.Key, context.Site)) return;
         if (compared.Any(check => check.State == ReplicaState.Differs && !after.HasFailedAt(check.Site))) return;
         var equal = compared.Where(one => one.State == ReplicaState.Same && after.OpenAt(one.Site) == 0).Select(one => one.Site).ToList();
         var hasMeasure = equal.Any(site => !after.HasFailedAt(site)) || group.RemainingSites.All(equal.Contains);
-        if (!hasMeasure || !equal.Contains(_context.Site)) return;
+        if (!hasMeasure || !equal.Contains(context.Site)) return;
         await SupersededFailures.SkipAsync(group, [.. before.Failed.Where(selects)], [.. equal], cancellation);
     }
 }
