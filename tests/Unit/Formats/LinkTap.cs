@@ -36,7 +36,13 @@ internal sealed class LinkTap(params string[] services)
     }
 
     /// <summary>Sends a request as another agent would, and prints the response.</summary>
-    public static async Task<string> SendAsync(IMesh from, string to, StreamOpening opening, string line, byte[] body, string headers = "")
+    public static async Task<string> SendAsync(
+        IMesh from, string to, StreamOpening opening, string line, byte[] body, string headers = "") =>
+        Show("< ", await SendRawAsync(from, to, opening, line, body, headers), ResponseLayout(opening.Service, line.Split(' ')[1]));
+
+    /// <summary>The response to such a request; null when the stream ends without one.</summary>
+    public static async Task<Asked?> SendRawAsync(
+        IMesh from, string to, StreamOpening opening, string line, byte[] body, string headers = "")
     {
         await using var channel = from.OpenStream(to, opening with { ClientAddress = OfTest });
         if (body.Length > 0) headers += $"Content-Length: {body.Length}\r\n";
@@ -44,7 +50,7 @@ internal sealed class LinkTap(params string[] services)
         var response = await RawHttp.ReadAsync(channel);
         channel.Abort();
         await sending;
-        return Show("< ", response, ResponseLayout(opening.Service, line.Split(' ')[1]));
+        return response;
     }
 
     public static string Show(string mark, Asked? message, Func<Layouts, Layouts>? layout = null)
