@@ -42,9 +42,6 @@ public static class Bounds
     /// <summary>Largest text that is kept of a mirrored resource, for when its site is down.</summary>
     public const int MirrorTextSizeMax = 64 * 1024;
 
-    /// <summary>Most bytes that a site tells another of them at once: the states of all, or one.</summary>
-    public const int MirrorStatesSizeMax = 256 * 1024;
-
     /// <summary>Most sites in a mesh.</summary>
     public const int SiteCountMax = 1024;
 

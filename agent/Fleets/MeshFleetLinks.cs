@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
@@ -10,12 +9,7 @@ namespace Cheops.Agent.Fleets;
 /// <summary>The mesh, as fleets use it.</summary>
 internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMetered) : IFleetLinks
 {
-    private static readonly CallLimits Limits = new(EditionTransfer.ResponseSizeMax, Bounds.MemberAnswerTimeMaxMs);
-
-    // A person waits for these, and the other site's service is asked.
-    private static readonly CallLimits OfCommands = Limits with { TimeMaxMs = Bounds.OperationWaitMaxMs - Bounds.MemberAnswerTimeMaxMs };
-
-    private readonly AgentClient _client = new(FleetService.ServiceName, Limits, mesh, deadlines);
+    private readonly AgentClient _client = new(mesh, deadlines);
     private volatile Known _known = new([], []);
 
     private sealed record Known(ImmutableArray<SiteStatus> Sites, Neighbour[] Neighbours);
@@ -54,21 +48,8 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
     public void Announce(long digest) => mesh.Announce(digests => digests with { Fleets = digest });
 
     /// <inheritdoc/>
-    public async Task<ReadOnlyMemory<byte>?> CallAsync(string site, FleetCall call, ReadOnlyMemory<byte> request)
-    {
-        try
-        {
-            await mesh.WakeAsync(site);
-            if (mesh.Sites.Named(site)?.Has(PeerFeature.Fleets) != true) return Absent.Bytes;
-            var response =
-                await _client.PostAsync(site, FleetService.PathOf(call), request, call >= FleetCall.Status ? OfCommands : Limits);
-            return response.Status == 200 ? response.Body : Absent.Bytes;
-        }
-        catch (IOException)
-        {
-            return Absent.Bytes;
-        }
-    }
+    public async Task<ReadOnlyMemory<byte>?> CallAsync(string site, FleetCall call, ReadOnlyMemory<byte> request) =>
+        (await _client.SendAsync(site, FleetService.DeclarationOf(call).With(new(request)))).Value?.Bytes;
 
     // Milliseconds, so that the order does not change with each measurement. A link through another site costs that one too.
     private static int Rank(SiteStatus site) =>

@@ -75,6 +75,9 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>Where it came in.</summary>
     public ExchangeOrigin Origin { get; }
 
+    /// <summary>The site that serves it.</summary>
+    internal string Site => _context.Site;
+
     /// <summary>The request's body, as it comes from the client.</summary>
     public BodySource Body => RequestBody;
 

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Security.Cryptography;
-using Cheops.Agent.Calls;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Translation.Text;
@@ -16,8 +15,6 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
 {
     /// <summary>Sites that one behind NAT asks to take a newcomer in its place.</summary>
     private const int InvitersAskedMax = 3;
-
-    private static readonly CallLimits InviteLimits = new(2 * Bounds.JoinLineLengthMax, 3 * Bounds.JoinConnectTimeMaxMs);
 
     /// <summary>Invites a site.</summary>
     /// <param name="name">Its name.</param>
@@ -182,7 +179,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         {
             try
             {
-                var response = await parts.CallAsync(other, MemberCalls.InvitePath, request, InviteLimits);
+                var response = await parts.CallAsync(other, MemberCalls.InvitePath, request);
                 var reader = new EntryReader(response.Body);
                 var (isTaken, told) = (reader.Byte() == 1, reader.Text(Bounds.JoinLineLengthMax));
                 if (response.Status == 200 && isTaken && JoinLine.TryRead(told, out var line) is null) all = line! with { Else = all };

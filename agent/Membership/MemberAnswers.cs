@@ -8,43 +8,42 @@ namespace Cheops.Agent.Membership;
 /// <summary>Serves the calls of other members (<see cref="MemberCalls"/>).</summary>
 internal sealed class MemberAnswers(
     MembersParts parts, KeptMembership kept, MemberTalk talk, Inviter inviter, Departures departures, KeyRenewal renewal)
-    : AgentService(MemberCalls.LinkService, Bounds.CatalogSizeMax)
+    : AgentServer(MemberCalls.Endpoint, parts.Mesh)
 {
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() =>
+    [
+        Route(MemberCalls.NewsPath, (from, request) => talk.News.Answer(from, request)),
+        Route(MemberCalls.CatalogPath, (from, request) => talk.News.AnswerWhole(from, request)),
+        Route(MemberCalls.CertificatesPath, (_, request) => AnswerCertificatesAsync(request)),
+        Route(MemberCalls.SuccessionPath, (from, request) => renewal.HandleSuccession(from, request)),
+        Route(MemberCalls.SucceededPath, (from, request) => renewal.HandleSucceeded(from, request)),
+        Route(MemberCalls.CertifiedPath, (from, request) => renewal.HandleCertified(from, request)),
+        Route(MemberCalls.InvitePath, (from, request) => inviter.HandleInviteAsync(from, request)),
+        Route(MemberCalls.LeavePath, (from, request) => departures.HandleLeave(from, request)),
+        Route(MemberCalls.ReachPath, (from, request) => talk.Reach.AnswerReachAsync(from, request)),
+    ];
+
+    // A site that is not known yet is to retry after 401; 403 is for a request that is not understood here.
+    protected override AgentResponse? Admit(CallingSite caller) =>
+        kept.State is { } state && state.Others.Any(other => other.Site == caller.Site && kept.MayLink(state, other)) ? null : new(401);
+
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller)
     {
-        // A site that is not known yet is to retry after 401; 403 is for a request that is not understood here.
-        var isLinked = kept.State is { } state && state.Others.Any(other => other.Site == request.Site && kept.MayLink(state, other));
-        if (!isLinked) return new AgentResponse(401);
-        return request.Body is { } body && await AnswerAsync(request.Site, request.Target, body) is { } response
-            ? AgentResponse.Binary(response)
-            : new AgentResponse(403);
+        if (error is not IOException) return null;
+        parts.Warn($"the list of sites from {caller.Site} could not be saved: {error.Message}");
+        return AgentResponse.Forbidden;
     }
 
-    private async Task<ReadOnlyMemory<byte>?> AnswerAsync(string from, string path, ReadOnlyMemory<byte> request)
-    {
-        try
-        {
-            return path switch
-            {
-                MemberCalls.NewsPath => talk.News.Answer(from, request),
-                MemberCalls.CatalogPath => talk.News.AnswerWhole(from, request),
-                MemberCalls.CertificatesPath => await AnswerCertificatesAsync(request),
-                MemberCalls.SuccessionPath => renewal.HandleSuccession(from, request),
-                MemberCalls.SucceededPath => renewal.HandleSucceeded(from, request),
-                MemberCalls.CertifiedPath => renewal.HandleCertified(from, request),
-                MemberCalls.InvitePath => await inviter.HandleInviteAsync(from, request),
-                MemberCalls.LeavePath => departures.HandleLeave(from, request),
-                MemberCalls.ReachPath => await talk.Reach.AnswerReachAsync(from, request),
-                _ => null,
-            };
-        }
-        catch (IOException e)
-        {
-            parts.Warn($"the list of sites from {from} could not be saved: {e.Message}");
-            return null;
-        }
-    }
+    private static CallRoute Route(string path, Func<string, ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> handle) =>
+        MemberCalls.DeclarationOf(path).HandledBy((from, request) => ReplyOf(handle(from, request.Bytes)));
+
+    private static CallRoute Route(string path, Func<string, ReadOnlyMemory<byte>, Task<ReadOnlyMemory<byte>?>> handle) =>
+        MemberCalls.DeclarationOf(path).HandledBy(async (from, request) => ReplyOf(await handle(from, request.Bytes)));
+
+    private static CallReply<Payload> ReplyOf(ReadOnlyMemory<byte>? response) =>
+        response is { } body ? new Payload(body) : AgentResponse.Forbidden;
 
     private async Task<ReadOnlyMemory<byte>?> AnswerCertificatesAsync(ReadOnlyMemory<byte> request)
     {

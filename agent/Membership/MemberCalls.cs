@@ -1,4 +1,3 @@
-using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Interception;
 using Cheops.Proto;
@@ -8,9 +7,6 @@ namespace Cheops.Agent.Membership;
 /// <summary>How members call each other over their links. <see cref="MemberAnswers"/> answers.</summary>
 internal static class MemberCalls
 {
-    /// <summary>The service name under which members talk; no application's can be called so.</summary>
-    public const string LinkService = "cheops.members";
-
     /// <summary>
     /// Tells what is new of all sites, and compares what both know (<see cref="State.Telling"/>). The version before answers 403.
     /// </summary>
@@ -43,18 +39,31 @@ internal static class MemberCalls
     /// <summary>The same with certificates of those keys, for a site that dials it. Earlier releases answer 403.</summary>
     public const string CertifiedPath = "/certified";
 
-    private static readonly CallLimits Limits = new(Bounds.CatalogSizeMax, Bounds.MemberAnswerTimeMaxMs);
+    public static readonly AgentEndpoint Endpoint = new("cheops.members", Bounds.CatalogSizeMax)
+    {
+        Malformed = AgentResponse.Forbidden,
+        UnknownPath = AgentResponse.Forbidden,
+    };
+
+    private static readonly AgentCall<Payload, Payload>[] Declarations =
+    [
+        Declare(NewsPath), Declare(CatalogPath, compresses: true), Declare(CertificatesPath), Declare(LeavePath),
+        Declare(SuccessionPath), Declare(SucceededPath), Declare(CertifiedPath),
+        Declare(InvitePath, 2 * Bounds.JoinLineLengthMax, 3 * Bounds.JoinConnectTimeMaxMs),
+        Declare(ReachPath, 64 * 1024, 2 * Bounds.JoinAnswerTimeMaxMs),
+    ];
+
+    public static AgentCall<Payload, Payload> DeclarationOf(string path) => Declarations.First(call => call.Path == path);
 
     /// <summary>Asks another member.</summary>
     /// <exception cref="IOException">It does not answer.</exception>
-    public static Task<BufferedResponse> CallAsync(
-        this MembersParts parts, string other, string path, ReadOnlyMemory<byte> request, CallLimits? limits = null)
+    public static async Task<BufferedResponse> CallAsync(this MembersParts parts, string other, string path, ReadOnlyMemory<byte> request)
     {
         // The member may ask another one before it answers, over the same line.
-        var least = limits ?? Limits;
-        var time = parts.TimeFor(other, least.TimeMaxMs, roundTrips: 3);
-        return new AgentClient(LinkService, Limits, parts.Mesh, parts.Deadlines) { Compresses = path == CatalogPath }
-            .PostAsync(other, path, request, least with { TimeMaxMs = (int)time.TotalMilliseconds });
+        var call = DeclarationOf(path);
+        var timeoutMs = (int)parts.TimeFor(other, call.Limits.TimeMaxMs, roundTrips: 3).TotalMilliseconds;
+        var result = await new AgentClient(parts.Mesh, parts.Deadlines).SendAsync(other, call.With(new(request), timeoutMs));
+        return result.ThrowIfLost().Response!;
     }
 
     /// <summary>How long some round trips with a member may take.</summary>
@@ -63,4 +72,18 @@ internal static class MemberCalls
         var least = TimeSpan.FromMilliseconds(leastMs);
         return parts.Mesh.Sites.FirstOrDefault(site => site.Name == other)?.Timeout(least, roundTrips) ?? least;
     }
+
+    // The bodies are read against what this site has heard, so their users decode them.
+    private static AgentCall<Payload, Payload> Declare(
+        string path, int responseSizeMax = Bounds.CatalogSizeMax, int timeoutMs = Bounds.MemberAnswerTimeMaxMs, bool compresses = false) =>
+        new(Endpoint, path)
+        {
+            Request = Codec.Bytes,
+            Response = Codec.Bytes,
+
+            // The catalog says who is a member.
+            Right = CallRights.JudgedByServer,
+            Limits = new(responseSizeMax, timeoutMs),
+            Compresses = compresses,
+        };
 }

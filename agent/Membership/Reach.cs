@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using Cheops.Agent.Calls;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Support;
@@ -114,7 +113,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         try
         {
             var question = kept.Authority.IssueFor(other, parts.Time.GetUtcNow()).Write(new EntryWriter()).Texts(addresses).Written;
-            var answer = await parts.CallAsync(other.Site, MemberCalls.ReachPath, question, ReachLimits);
+            var answer = await parts.CallAsync(other.Site, MemberCalls.ReachPath, question);
             await Scheduling.Yield();
             if (answer.Status != 200) return null;
             var reader = new EntryReader(answer.Body);
@@ -127,8 +126,6 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
             return null;
         }
     }
-
-    private static readonly CallLimits ReachLimits = new(64 * 1024, 2 * Bounds.JoinAnswerTimeMaxMs);
 
     /// <summary>Tries whether another site is at the addresses that it names.</summary>
     public async Task<ReadOnlyMemory<byte>?> AnswerReachAsync(string from, ReadOnlyMemory<byte> question)

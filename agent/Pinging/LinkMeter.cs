@@ -1,5 +1,6 @@
 using System.Security.Cryptography;
 using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -50,7 +51,7 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
 
     private static readonly TimeSpan Jitter = TimeSpan.FromMilliseconds(10);
 
-    private readonly AgentClient _echoes = new(Echoes.LinkService, new(Bounds.PingBodySizeMax, Bounds.PingStepTimeMaxMs), mesh, deadlines);
+    private readonly AgentClient _client = new(mesh, deadlines);
 
     public async Task<LinkFigures> MeasureAsync(string site, bool withRates)
     {
@@ -63,14 +64,14 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
             for (var turn = 0; turn < RoundTrips; turn++)
             {
                 var begun = time.GetTimestamp();
-                echoes = (await _echoes.PostAsync(site, "/0", default)).Status == 200;
+                echoes = (await SendAsync(site, new(0))).Status == 200;
                 if (time.GetElapsedTime(begun) is var took && !(figures.RoundTrip < took)) figures.RoundTrip = took;
             }
 
             step = PingStep.PacketSize;
             if (!echoes)
             {
-                await _echoes.PostAsync(site, $"/0?{RandomNumberGenerator.GetHexString(Padding)}", default);
+                await SendAsync(site, new(0, Query: $"?{RandomNumberGenerator.GetHexString(Padding)}"));
                 figures.Bytes += Padding;
                 figures.Note = $"the rate and large packets from {site} are not tested: its version is too old. Upgrade {site}";
             }
@@ -132,7 +133,7 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
         while (await Task.WhenAny(body, Task.Delay(TimeSpan.FromMilliseconds(PingBodyTimeMs), time)) != body)
         {
             var begun = time.GetTimestamp();
-            await _echoes.PostAsync(site, "/0", default);
+            await SendAsync(site, new(0));
             calls++;
             if (time.GetElapsedTime(begun) > (1.1 * roundTrip) + Jitter) late++;
         }
@@ -140,13 +141,17 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
         return late > 0 && 2 * late >= calls;
     }
 
+    // A refusal takes a round trip too, so it is no failure here.
+    private async Task<BufferedResponse> SendAsync(string site, EchoRequest request) =>
+        (await _client.SendAsync(site, Echoes.Echo.With(request))).ThrowIfLost().Response!;
+
     private static long BitsPerSecond(int size, TimeSpan took) => (long)(8.0 * size / Math.Max(1e-6, took.TotalSeconds));
 
     // False when it is not allowed. The bytes are random, so that compression gains nothing.
     private async Task<bool> EchoAsync(string site, LinkFigures figures, int sent, int wanted)
     {
         figures.Bytes += sent;
-        var answer = await _echoes.PostAsync(site, $"/{wanted}", RandomNumberGenerator.GetBytes(sent));
+        var answer = await SendAsync(site, new(wanted, RandomNumberGenerator.GetBytes(sent)));
         figures.Bytes += answer.Body.Length;
         if (answer.Status == 403) return false;
         return answer.Status == 200 && answer.Body.Length == wanted

@@ -98,7 +98,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids, instance.Tenants, instance.FreeNames);
         var preflight = new Preflight(
-            context, groups, dryRuns, names, instance.References, instance.Variables, instance.Client, instance.StandIns, variants);
+            context, groups, dryRuns, names, instance.References, instance.Variables, instance.StandIns, variants);
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));

@@ -1,4 +1,3 @@
-using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Fleets;
 using Cheops.Proto;
@@ -19,17 +18,28 @@ internal sealed record TheftReport(bool Holds, string[] Unproven, string[] Setti
 }
 
 /// <summary>Asks other sites whether they have shut a stolen site out and what it leaves there, and responds to the same.</summary>
-internal sealed class TheftCalls(TheftParts parts) : AgentService(LinkService, SizeMax)
+internal sealed class TheftCalls(TheftParts parts) : AgentServer(Report.Endpoint, parts.Mesh)
 {
-    public const string LinkService = "cheops.thefts";
-
     /// <summary>Most resources that one site names.</summary>
     public const int ResourcesMax = 1_000;
 
     private const int TextMax = 2_048, SizeMax = 4 * ResourcesMax * TextMax;
 
     /// <summary>How long a site that was up is asked again. Ending a link restarts nats-server, which interrupts the others.</summary>
-    private const int PatienceMs = 8_000, PauseMs = 250;
+    private const int RetryTimeoutMs = 8_000, PauseMs = 250;
+
+    private static readonly AgentCall<Theft, TheftReport> Report = new(new("cheops.thefts", SizeMax), "/")
+    {
+        ServesAnyPath = true,
+        Request = new(static theft => new EntryWriter().Text(theft.Key).Texts(theft.Names).Written, DecodeTheft),
+        Response = new(EncodeReport, DecodeReport),
+
+        // Any site learns whether the key is shut out. Paths and settings are for admins alone.
+        Right = CallRights.AnySite,
+        Limits = new(SizeMax, Bounds.MemberLookMs),
+    };
+
+    private sealed record Theft(string Key, string[] Names);
 
     /// <summary>This site's own report.</summary>
     /// <param name="key">The stolen key; empty for a site of <c>CHEOPS_PEERS</c>.</param>
@@ -60,48 +70,47 @@ internal sealed class TheftCalls(TheftParts parts) : AgentService(LinkService, S
     /// <param name="isExpected">Whether the site should accept the removal, so that another response is waited for.</param>
     public async Task<TheftReport?> AskAsync(string site, string key, string[] names, bool isExpected)
     {
-        var (request, begun) = (new EntryWriter().Text(key).Texts(names).Written, parts.Time.GetTimestamp());
+        var client = new AgentClient(parts.Mesh, parts.Deadlines);
+        var call = Report.With(new(key, names));
+        var begun = parts.Time.GetTimestamp();
         while (true)
         {
-            var report = await TryAskAsync(site, request);
+            var report = (await client.SendAsync(site, call)).Value;
             var isFinal = report is not null && (report.Holds || !isExpected);
-            if (isFinal || parts.Time.GetElapsedTime(begun).TotalMilliseconds >= PatienceMs) return report;
+            if (isFinal || parts.Time.GetElapsedTime(begun).TotalMilliseconds >= RetryTimeoutMs) return report;
             await Task.Delay(TimeSpan.FromMilliseconds(PauseMs), parts.Time);
         }
     }
 
-    protected override Task<AgentResponse> HandleAsync(AgentRequest request)
-    {
-        var reader = new EntryReader(request.Body ?? default);
-        var (key, names) = (reader.Text(64), reader.Texts(Bounds.MembersMax, Bounds.SiteNameLengthMax));
-        if (reader.Failed || names.Length == 0) return Task.FromResult(new AgentResponse(400));
+    /// <inheritdoc/>
+    protected override CallRoute[] Routes() => [Report.HandledBy(HandleReport)];
 
-        // Paths and settings are for admins alone.
-        var report = parts.Mesh.Honours(request.Site) ? ReportOn(key, names) : new(parts.Trust.Distrust.IsStolen(key), [], [], [], false);
-        var writer = new EntryWriter().Byte(report.Holds ? (byte)1 : (byte)0).Texts(report.Unproven).Texts(report.Settings);
-        writer.Texts(report.Resources).Byte(report.IsCut ? (byte)1 : (byte)0).Texts(report.Fleets);
-        return Task.FromResult(AgentResponse.Binary(writer.Written));
+    private CallReply<TheftReport> HandleReport(string site, Theft theft) => parts.Mesh.Honours(site)
+        ? ReportOn(theft.Key, theft.Names)
+        : new TheftReport(parts.Trust.Distrust.IsStolen(theft.Key), [], [], [], false);
+
+    // Both bodies may have further fields, of a later release.
+    private static Theft? DecodeTheft(ReadOnlyMemory<byte> body)
+    {
+        var reader = new EntryReader(body);
+        var theft = new Theft(reader.Text(64), reader.Texts(Bounds.MembersMax, Bounds.SiteNameLengthMax));
+        return reader.Failed || theft.Names.Length == 0 ? null : theft;
     }
 
-    private async Task<TheftReport?> TryAskAsync(string site, ReadOnlyMemory<byte> request)
+    private static ReadOnlyMemory<byte> EncodeReport(TheftReport report) => new EntryWriter()
+        .Byte(report.Holds ? (byte)1 : (byte)0).Texts(report.Unproven).Texts(report.Settings)
+        .Texts(report.Resources).Byte(report.IsCut ? (byte)1 : (byte)0).Texts(report.Fleets).Written;
+
+    private static TheftReport? DecodeReport(ReadOnlyMemory<byte> body)
     {
-        try
+        var reader = new EntryReader(body);
+        var report = new TheftReport(
+            reader.Byte() == 1, Texts(ref reader, Bounds.MembersMax), Texts(ref reader, 8), Texts(ref reader, ResourcesMax),
+            reader.Byte() == 1)
         {
-            var client = new AgentClient(LinkService, new CallLimits(SizeMax, Bounds.MemberLookMs), parts.Mesh, parts.Deadlines);
-            var response = await client.PostAsync(site, "/", request);
-            var reader = new EntryReader(response.Body);
-            var report = new TheftReport(
-                reader.Byte() == 1, Texts(ref reader, Bounds.MembersMax), Texts(ref reader, 8), Texts(ref reader, ResourcesMax),
-                reader.Byte() == 1)
-            {
-                Fleets = Texts(ref reader, FleetSite.FleetsMax),
-            };
-            return response.Status == 200 && !reader.Failed ? report : null;
-        }
-        catch (IOException)
-        {
-            return null;
-        }
+            Fleets = Texts(ref reader, FleetSite.FleetsMax),
+        };
+        return reader.Failed ? null : report;
     }
 
     // They go to a person's terminal.

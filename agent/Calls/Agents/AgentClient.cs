@@ -7,62 +7,96 @@ using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Calls.Agents;
 
-/// <summary>Calls one <see cref="IAgentService"/> at other sites. Each call is one HTTP exchange on a stream of the site's link.</summary>
-/// <remarks>
-/// A service's name begins with <c>cheops.</c>, which no application's name can. Time bounds count from the call's last progress, and
-/// grow with the link's delay and queues (<see cref="ILine"/>).
-/// </remarks>
-internal sealed class AgentClient(string service, CallLimits limits, IMesh mesh, Deadlines deadlines)
+/// <summary>Makes declared calls at other sites. Each is one HTTP exchange on a stream of the site's link.</summary>
+internal sealed class AgentClient(IMesh mesh, Deadlines deadlines)
 {
-    /// <summary>Whether bodies may be compressed, both ways. Not for those with credentials, or with the headers of a request.</summary>
-    public bool Compresses { get; init; }
+    /// <summary>The service and the limits of <see cref="PostInTimeAsync"/>.</summary>
+    public (string Service, CallLimits Limits) Undeclared { get; init; }
 
-    /// <summary>Sends a GET and buffers the response.</summary>
-    /// <exception cref="IOException">The site is unreachable, or its response is lost, late or too large.</exception>
-    public Task<BufferedResponse> GetAsync(string site, string path) => SendAsync(site, new OwnRequest("GET", path, Headers()), limits);
+    /// <summary>Makes a call, unless its declaration excludes the site. A failure is a result, and no exception.</summary>
+    /// <exception cref="OperationCanceledException">The caller has stopped waiting. The call goes on.</exception>
+    public async Task<CallResult<T>> SendAsync<T>(string site, OutgoingCall<T> call, CancellationToken cancellation = default)
+        where T : class
+    {
+        var declared = call.Declaration;
+        if (declared.OnlyIfUp && mesh.Sites.Named(site) is not { State: SiteState.Up }) return new(site, CallOutcome.Down);
+        if (call.Discloses && WhyNotAmong(call.DisclosedService, site) is { } reason) return new(site, CallOutcome.NotAllowed, reason);
+        try
+        {
+            await WakeAsync(site, declared.TimeoutCoversLink ? call.Limits.TimeMaxMs : null, cancellation);
+            if (declared.Feature is { } feature && Lacks(site, feature)) return new(site, CallOutcome.TooOld);
+            var request = new OwnRequest(declared.Method, call.Target, Headers(declared.Endpoint.Name)) { Content = call.Body };
+            var exchange = ExchangeAsync(site, declared, request, call.Limits);
+            await exchange.OrCancelled(cancellation);
+            var response = await exchange;
+            if (response.Status != 200) return new(site, CallOutcome.Refused) { Response = response };
+            var value = call.Response.Decode(response.Body);
+            return new(site, value is null ? CallOutcome.Malformed : CallOutcome.Succeeded) { Value = value, Response = response };
+        }
+        catch (Exception e) when (e is IOException or TimeoutException)
+        {
+            return new(site, CallOutcome.Lost, e is TimeoutException ? $"{site} was not reached in time" : null) { Error = e };
+        }
+    }
 
-    /// <summary>Sends a POST and buffers the response.</summary>
+    /// <summary>Calls an <see cref="AgentService"/>.</summary>
     /// <exception cref="IOException">The site is unreachable, or its response is lost, late or too large.</exception>
-    public Task<BufferedResponse> PostAsync(string site, string path, ReadOnlyMemory<byte> body, CallLimits? ownLimits = null) =>
-        SendAsync(site, new OwnRequest("POST", path, Headers()) { Content = body }, ownLimits ?? limits);
-
-    /// <summary>Sends a POST whose time bound also applies to the wait for a link that is made on demand.</summary>
-    /// <exception cref="IOException">The site is unreachable, or its response is lost, late or too large.</exception>
-    /// <exception cref="TimeoutException">There was no link within the bound.</exception>
+    /// <exception cref="TimeoutException">There was no link within the timeout.</exception>
     public async Task<BufferedResponse> PostInTimeAsync(
         string site, string path, ReadOnlyMemory<byte> body, TimeProvider time, CancellationToken cancellation)
     {
-        var most = TimeSpan.FromMilliseconds(limits.TimeMaxMs) + mesh.Sites.ReachTime(site);
-        await mesh.WakeAsync(site).AsTask().OrCancelled(most, time, cancellation);
-        var call = PostAsync(site, path, body);
-        await call.OrCancelled(cancellation);
-        return await call;
+        var call = new AgentCall<Payload, Payload>(new(Undeclared.Service, 0), path)
+        {
+            Request = Codec.Bytes,
+            Response = Codec.Bytes,
+            Right = CallRights.JudgedByServer,
+            Limits = Undeclared.Limits,
+            TimeoutCoversLink = true,
+        };
+        var result = await SendAsync(site, call.With(new(body)), cancellation);
+        return result.Response ?? throw result.Error!;
     }
 
-    /// <summary>Streams a body from an offset on. The time bound applies to each piece.</summary>
+    /// <summary>Streams a body that may not fit into memory, from an offset on. The timeout applies to each piece.</summary>
     /// <returns>The response's status; <paramref name="receive"/> gets the body only when it is 206.</returns>
     /// <exception cref="IOException">The site is unreachable, or the body stalls or breaks off.</exception>
-    public async Task<int> DownloadAsync(string site, string path, long offset, Func<ReadOnlyMemory<byte>, ValueTask> receive)
+    public async Task<int> DownloadAsync(
+        string site, string service, string path, long offset, bool compresses, Func<ReadOnlyMemory<byte>, ValueTask> receive)
     {
-        var headers = Headers().Add("Range"u8, string.Create(CultureInfo.InvariantCulture, $"bytes={offset}-"));
-        await using var connection = await ConnectAsync(site);
+        var headers = Headers(service).Add("Range"u8, string.Create(CultureInfo.InvariantCulture, $"bytes={offset}-"));
+        await mesh.WakeAsync(site);
+        await using var connection = Connect(site, service, compresses);
         await connection.AskAsync(
-            new OwnRequest("GET", path, headers), limits.TimeMaxMs, piece => connection.Answer.Status == 206 ? receive(piece) : default);
+            new("GET", path, headers), Bounds.BodyStallTimeMaxMs, piece => connection.Answer.Status == 206 ? receive(piece) : default);
         return connection.Answer.Status;
     }
 
-    private FieldLines Headers() => new FieldLines().Add("Host"u8, service);
+    private static FieldLines Headers(string service) => new FieldLines().Add("Host"u8, service);
 
-    private async Task<BufferedResponse> SendAsync(string site, OwnRequest request, CallLimits bounds)
+    private string? WhyNotAmong(string? service, string site) =>
+        mesh.IsNarrowed() ? mesh.WhyNotAmong(service, site, [mesh.Sites.First(static one => one.IsSelf).Name]) : null;
+
+    // A site that is neither linked nor was ever heard may have any version, and the call fails for what it is.
+    private bool Lacks(string site, PeerFeature feature) =>
+        mesh.Sites.Named(site) is { } known and ({ EntryVersion: > 0 } or { State: SiteState.Up, IsIdle: false }) && !known.Has(feature);
+
+    private Task WakeAsync(string site, int? timeoutMs, CancellationToken cancellation)
     {
-        await using var connection = await ConnectAsync(site);
-        return await connection.AskAsync(request, bounds);
+        var waking = mesh.WakeAsync(site).AsTask();
+        return timeoutMs is { } ms
+            ? waking.OrCancelled(TimeSpan.FromMilliseconds(ms) + mesh.Sites.ReachTime(site), deadlines.Time, cancellation)
+            : waking;
     }
 
-    private async ValueTask<UpstreamConnection> ConnectAsync(string site)
+    private async Task<BufferedResponse> ExchangeAsync(string site, AgentCall call, OwnRequest request, CallLimits limits)
     {
-        await mesh.WakeAsync(site);
-        var opening = new StreamOpening { Service = service, Compressed = Compresses && mesh.Sites.Named(site).GainsByCompression() };
+        await using var connection = Connect(site, call.Endpoint.Name, call.Compresses);
+        return await connection.AskAsync(request, limits);
+    }
+
+    private UpstreamConnection Connect(string site, string service, bool compresses)
+    {
+        var opening = new StreamOpening { Service = service, Compressed = compresses && mesh.Sites.Named(site).GainsByCompression() };
         return new(mesh.OpenStream(site, opening), deadlines);
     }
 }

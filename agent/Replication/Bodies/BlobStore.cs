@@ -6,7 +6,6 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Store.Contents;
 
@@ -221,8 +220,8 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
 
     private async Task DownloadAsync(ContentHash hash, ContentWriter writer, string from, bool mayCompress, CancellationToken cancellation)
     {
-        var client = new AgentClient(LinkService, new(0, Bounds.BodyStallTimeMaxMs), mesh, deadlines) { Compresses = mayCompress };
-        var status = await client.DownloadAsync(from, $"/{hash}", writer.Length, piece => writer.AppendAsync(piece, cancellation));
+        var status = await new AgentClient(mesh, deadlines).DownloadAsync(
+            from, LinkService, $"/{hash}", writer.Length, mayCompress, piece => writer.AppendAsync(piece, cancellation));
         if (status == 404) throw new BlobLostException($"{from} does not have it");
         if (status != 206) throw new IOException($"responded {status}");
     }
@@ -245,7 +244,8 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
         var range = string.Create(CultureInfo.InvariantCulture, $"bytes {start}-{content.Size - 1}/{content.Size}");
         var headers = new FieldLines().Add("Content-Range"u8, range);
         using var transfer = Transfers.Begin(name, exchange.Origin.Link.FromSite);
-        (transfer.BytesDone, transfer.BytesTotal) = (start, content.Size);
+        transfer.BytesDone = start;
+        transfer.BytesTotal = content.Size;
         await exchange.RespondAsync(206, headers, new ContentBody(content, start) { Transfer = transfer }, content.Size - start);
     }
 

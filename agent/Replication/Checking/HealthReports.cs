@@ -17,16 +17,27 @@ namespace Cheops.Agent.Replication.Checking;
 /// that digest changes. So a link at rest carries nothing for it.
 /// </summary>
 /// <remarks>A site without a common group gets only the names of the unreachable sites, which the mesh tells of anyway.</remarks>
-internal sealed class HealthReports : AgentService
+internal sealed class HealthReports : AgentServer
 {
-    public const string LinkService = "cheops.findings";
+    private static readonly AgentCall<NoContent, HealthReport> Fetch = new(new("cheops.findings", requestSizeMax: 0), "/")
+    {
+        ServesAnyPath = true,
+        Request = Codec.None,
+        Response = new(static report => report.Encode(), HealthReport.Decode),
+
+        // The report has only the findings of the groups and services that the two sites share.
+        Right = CallRights.AnySite,
+        Limits = new(HealthReport.SizeMax, Bounds.SlowProbeTimeMaxMs),
+        TimeoutCoversLink = true,
+        OnlyIfUp = true,
+        Feature = PeerFeature.Checks,
+    };
 
     private readonly Lock _gate = new();
     private readonly ReplicationContext _context;
     private readonly GroupRegistry _groups;
     private readonly ReplicaNotes _notes;
     private readonly LeftOutSites _leftOut;
-    private readonly AgentClient _client;
     private readonly WorkQueue<string> _queue;
     private volatile ImmutableSortedDictionary<string, HealthReport> _reports =
         ImmutableSortedDictionary.Create<string, HealthReport>(StringComparer.Ordinal);
@@ -36,10 +47,9 @@ internal sealed class HealthReports : AgentService
     private long _digest;
 
     public HealthReports(ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, LeftOutSites leftOut)
-        : base(LinkService, requestSizeMax: 0)
+        : base(Fetch.Endpoint, context.Mesh)
     {
         (_context, _groups, _notes, _leftOut) = (context, groups, notes, leftOut);
-        _client = context.ClientOf(LinkService, new(HealthReport.SizeMax, Bounds.SlowProbeTimeMaxMs));
         _queue = context.NewQueue<string>(FetchAsync, new(Bounds.HeartbeatMs, Bounds.SamplePauseMs), isConcurrent: true);
         foreach (var (site, stored) in notes.StoredReports())
         {
@@ -91,13 +101,14 @@ internal sealed class HealthReports : AgentService
             _reports.Where(static one => !one.Value.Counts.IsEmpty).Select(async one => await FetchAsync(one.Key).IgnoringErrors()));
 
     /// <inheritdoc/>
-    protected override Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() => [Fetch.HandledBy((site, _) => ReportFor(site))];
+
+    private HealthReport ReportFor(string site)
     {
         var digest = Announce();
-        var shared = _groups.All.Where(group => group.Sites.Contains(request.Site)).Select(static group => group.Id).ToHashSet();
-        var report = shared.Count > 0 ? Describe(shared.Contains, request.Site) : new() { Unreachable = _own.Unreachable };
-        report = report with { Digest = digest, LeftOut = _leftOut.GroupsWithout(request.Site) };
-        return Task.FromResult(AgentResponse.Binary(report.Encode()));
+        var shared = _groups.All.Where(group => group.Sites.Contains(site)).Select(static group => group.Id).ToHashSet();
+        var report = shared.Count > 0 ? Describe(shared.Contains, site) : new() { Unreachable = _own.Unreachable };
+        return report with { Digest = digest, LeftOut = _leftOut.GroupsWithout(site) };
     }
 
     private HealthReport Describe(Func<GroupId, bool> isShared, string? reader) => _own with
@@ -140,9 +151,8 @@ internal sealed class HealthReports : AgentService
     private async Task<WorkResult> FetchAsync(string site)
     {
         await Scheduling.Yield();
-        if (!_context.IsUp(site)) return WorkResult.Done;
-        var response = await _client.PostInTimeAsync(site, "/", default, _context.Time, _context.Closing);
-        if (response.Status != 200 || HealthReport.Decode(response.Body) is not { } report) return WorkResult.Retry;
+        var result = await _context.Agents.SendAsync(site, Fetch.With(NoContent.Value), _context.Closing);
+        if (result.Value is not { } report) return result.Outcome == CallOutcome.Down ? WorkResult.Done : WorkResult.Retry;
         Store(site, report);
         JudgeLeftOut();
         return WorkResult.Done;

@@ -1,4 +1,3 @@
-using System.Text;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
@@ -10,7 +9,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Differences;
 
 /// <summary>Tells the other sites the names of this site's own fields, and ends differences. No value travels.</summary>
-internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keeper) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keeper) : AgentServer(Endpoint, parts.Context.Mesh)
 {
     /// <summary>How often a site looks for differences that it has still to tell, to settle or to forget.</summary>
     private const int DifferencesSweepMs = 5_000;
@@ -18,15 +17,13 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
     /// <summary>After how long a site is told of differences again, in case it has lost its data.</summary>
     private const int DifferencesRetellMs = 300_000;
 
-    public const string LinkService = "cheops.differences";
+    private static readonly AgentEndpoint Endpoint = new("cheops.differences", Bounds.GroupEntrySizeMax);
 
-    private const string NamesPath = "/names";
-    private const string ResetPath = "/reset";
-    private const string AgainPath = "/again";
+    // An agent without the feature would take '/again' for '/names'.
+    private static readonly AgentCall<DifferenceRequest, NoContent>
+        Names = Declare("/names", servesAnyPath: true), Reset = Declare("/reset"), Again = Declare("/again", PeerFeature.NamesAgain);
 
     private readonly ReplicationContext _context = parts.Context;
-    private readonly AgentClient _client =
-        parts.Context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.SlowProbeTimeMaxMs));
     private readonly Turns<ReplicantKey> _announcements = new();
 
     // By replicant and site: the names that the site has got. Only who has the turn in _announcements reads an entry.
@@ -40,6 +37,8 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
     private Task _sweep = Task.CompletedTask;
     private int _ticks;
 
+    private sealed record DifferenceRequest(Operation User, OperationId CreatedBy, string[] Names);
+
     /// <summary>Gives a site's replica the common values, and makes its fields common again.</summary>
     /// <exception cref="IOException">That is not done.</exception>
     public async Task ResetAsync(ReplicantRecord record, string site, CancellationToken cancellation)
@@ -51,12 +50,12 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
             return;
         }
 
-        var response = await AskAsync(site, ResetPath, record, user, [], cancellation);
-        if (response is not { Status: 200 })
+        var result = await _context.Agents.SendAsync(site, Reset.With(new(user, record.CreatedBy, [])), cancellation);
+        if (result.Value is null)
         {
             throw new CommandException(
-                response?.Status == 409 ? 409 : 503,
-                response is { Body.IsEmpty: false, Status: 409 } ? Encoding.UTF8.GetString(response.Body.Span)
+                result.Status == 409 ? 409 : 503,
+                result is { Status: 409, Refusal: [_, ..] refusal } ? refusal
                     : $"{site} is down, or needs an upgrade. Retry later, or run the command at {site}");
         }
 
@@ -69,14 +68,14 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         var subject = record.Key.ToString();
         using var turn = await _announcements.TakeAsync(record.Key, _context.Closing);
         if (parts.Table.Find(record) is not { } entry) return;
-        var (names, isAllTold) = (entry.Names.GetValueOrDefault(_context.Site, []), true);
+        var names = entry.Names.GetValueOrDefault(_context.Site, []);
         if (names.Length == 0 && !entry.IsEndUntold) return;
         var said = $"{record.CreatedBy} {string.Join('\n', names)}";
+        var isAllTold = true;
         foreach (var site in record.LocalIds.Keys)
         {
             if (site == _context.Site || _told.Find($"{site} {subject}") == said) continue;
-            if (await AskAsync(site, NamesPath, record, parts.Documents.AsOperator(record), names, _context.Closing) is { Status: 200 })
-                _told.Set($"{site} {subject}", said);
+            if (await TrySendAsync(site, Names, record, names)) _told.Set($"{site} {subject}", said);
             else isAllTold = false;
         }
 
@@ -91,31 +90,57 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
     }
 
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
-    {
-        if (request.Body is not { } body || Read(body, out var createdBy, out var names) is not { } user) return new(400);
-        if (_context.Mesh.WhyNotWriter(user.Replicant.Service, request.Site, [_context.Site]) is { } refusal)
-            return AgentResponse.Text(409, refusal);
-        if (parts.Index.Find(user.Replicant) is not { } record || record.CreatedBy != createdBy
-            || !parts.Groups.SitesOf(record.Group).Contains(request.Site))
-        {
-            return AgentResponse.Text(409, $"{_context.Site} does not share {user.Replicant} with {request.Site}");
-        }
+    protected override CallRoute[] Routes() =>
+        [Names.HandledBy(HandleNames), Reset.HandledBy(HandleResetAsync), Again.HandledBy(HandleAgain)];
 
-        try
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller) =>
+        error is IOException ? AgentResponse.Text(409, Excerpts.Of(error.Message)) : null;
+
+    private static AgentCall<DifferenceRequest, NoContent> Declare(string path, PeerFeature? feature = null, bool servesAnyPath = false) =>
+        new(Endpoint, path)
         {
-            if (request.Target == ResetPath) await ResetHereAsync(record, user.SentBy(request.Site), _context.Closing);
-            else if (request.Target == AgainPath) NoteAsked(record, names);
-            else if (names.Length == 0) parts.Table.Edit(record, entry => entry.Names.Remove(request.Site));
-            else if (parts.Table.Count >= 2 * Bounds.DifferingReplicantsMax && parts.Table.Find(record) is null) return new(507);
-            else if (!parts.Table.NamesAt(record, request.Site).SequenceEqual(names))
-                parts.Table.Edit(record, entry => entry.Names[request.Site] = names);
-            return new(200);
-        }
-        catch (IOException e)
-        {
-            return AgentResponse.Text(409, Excerpts.Of(e.Message));
-        }
+            ServesAnyPath = servesAnyPath,
+            Request = new(
+                static (writer, request) => OperationCodec.Write(writer, request.User).Id(request.CreatedBy).Texts(request.Names),
+                static (ref reader) => OperationCodec.Read(ref reader) is { } user
+                    ? new(user, reader.Id(), reader.Texts(Bounds.DifferenceNamesMax, 1024))
+                    : null),
+            Response = Codec.None,
+            Right = static (caller, request) => caller.RequireWriter(request.User.Replicant.Service, status: 409),
+            Discloses = static request => request.User.Replicant.Service,
+            Limits = new(4 * Bounds.ResponseExcerptSizeMax, Bounds.SlowProbeTimeMaxMs),
+            TimeoutCoversLink = true,
+            OnlyIfUp = true,
+            Feature = feature,
+        };
+
+    private ReplicantRecord SharedWith(string site, DifferenceRequest request) =>
+        parts.Index.Find(request.User.Replicant) is { } record && record.CreatedBy == request.CreatedBy
+        && parts.Groups.SitesOf(record.Group).Contains(site)
+            ? record
+            : throw new CommandException(409, $"{_context.Site} does not share {request.User.Replicant} with {site}");
+
+    private CallReply<NoContent> HandleNames(string site, DifferenceRequest request)
+    {
+        var record = SharedWith(site, request);
+        var names = request.Names;
+        if (names.Length == 0) parts.Table.Edit(record, entry => entry.Names.Remove(site));
+        else if (parts.Table.Count >= 2 * Bounds.DifferingReplicantsMax && parts.Table.Find(record) is null) return new AgentResponse(507);
+        else if (!parts.Table.NamesAt(record, site).SequenceEqual(names)) parts.Table.Edit(record, entry => entry.Names[site] = names);
+        return NoContent.Value;
+    }
+
+    private async Task<CallReply<NoContent>> HandleResetAsync(string site, DifferenceRequest request)
+    {
+        await ResetHereAsync(SharedWith(site, request), _context.Decode(request.User).SentBy(site), _context.Closing);
+        return NoContent.Value;
+    }
+
+    private CallReply<NoContent> HandleAgain(string site, DifferenceRequest request)
+    {
+        NoteAsked(SharedWith(site, request), request.Names);
+        return NoContent.Value;
     }
 
     private void NoteAsked(ReplicantRecord record, string[] names)
@@ -134,8 +159,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         if (_context.Mesh.Sites.Named(site) is not { IsSelf: false } other || !other.Has(PeerFeature.NamesAgain)) return;
         if (_confirmed.Find(subject) == other.Incarnation) return;
         if (parts.Table.NamesAt(record, site) is not [_, ..] names) return;
-        if (await AskAsync(site, AgainPath, record, parts.Documents.AsOperator(record), names, _context.Closing) is { Status: 200 })
-            _confirmed.Set(subject, other.Incarnation);
+        if (await TrySendAsync(site, Again, record, names)) _confirmed.Set(subject, other.Incarnation);
     }
 
     private async Task ResetHereAsync(ReplicantRecord record, DecodedOperation user, CancellationToken cancellation)
@@ -202,32 +226,9 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         _orphans = orphans;
     }
 
-    // Null when the site does not answer.
-    private async Task<Interception.BufferedResponse?> AskAsync(
-        string site, string path, ReplicantRecord record, DecodedOperation user, string[] names, CancellationToken cancellation)
+    private async Task<bool> TrySendAsync(string site, AgentCall<DifferenceRequest, NoContent> call, ReplicantRecord record, string[] names)
     {
-        if (_context.Mesh.Sites.Named(site) is not { State: SiteState.Up }
-            || _context.Mesh.WhyNotAmong(record.Key.Service, site, [_context.Site]) is not null)
-        {
-            return null;
-        }
-
-        try
-        {
-            var body = new EntryWriter().Bytes(new ProposedEntry(user).Encode().Span).Id(record.CreatedBy).Texts(names).Written;
-            return await _client.PostInTimeAsync(site, path, body, _context.Time, cancellation);
-        }
-        catch (Exception e) when (e is IOException or TimeoutException)
-        {
-            return null;
-        }
-    }
-
-    private DecodedOperation? Read(ReadOnlyMemory<byte> body, out OperationId createdBy, out string[] names)
-    {
-        var reader = new EntryReader(body);
-        var entry = reader.Bytes(Bounds.GroupEntrySizeMax);
-        (createdBy, names) = (reader.Id(), reader.Texts(Bounds.DifferenceNamesMax, 1024));
-        return reader.IsWhole && GroupEntry.Decode(entry) is ProposedEntry proposed ? _context.Decode(proposed.Operation) : null;
+        var request = new DifferenceRequest(parts.Documents.AsOperator(record), record.CreatedBy, names);
+        return (await _context.Agents.SendAsync(site, call.With(request), _context.Closing)).Outcome == CallOutcome.Succeeded;
     }
 }

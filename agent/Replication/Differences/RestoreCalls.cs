@@ -1,6 +1,4 @@
 using Cheops.Agent.Calls.Agents;
-using Cheops.Agent.Interception;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
@@ -12,31 +10,37 @@ namespace Cheops.Agent.Replication.Differences;
 /// The calls around a site that is refilled: it asks for the common values of its own fields, and is asked whether a new copy has got its
 /// own values. No own value travels. Agents of 0.2.0 and earlier refuse both.
 /// </summary>
-internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper) : AgentServer(Endpoint, parts.Context.Mesh)
 {
-    public const string LinkService = "cheops.restores";
-
-    private const string CommonPath = "/common", KeptPath = "/kept", KnownPath = "/known";
     private const int Most = Bounds.TableValueSizeMax;
 
     // Another status than the one with which an agent refuses a service that it lacks.
     private const int NotYet = 425;
 
+    private static readonly AgentEndpoint Endpoint = new("cheops.restores", Bounds.GroupEntrySizeMax);
+
+    private static readonly AgentCall<RestoreRequest, string[]> Common =
+        Declare<string[]>("/common", new(static (writer, values) => writer.Texts(values), static (ref reader) => reader.Texts(Most, Most)));
+
+    // The status is all that these say. Released agents judge a request before they refuse its path, as for Other.
+    private static readonly AgentCall<RestoreRequest, NoContent>
+        Kept = Declare("/kept", Codec.None), Known = Declare("/known", Codec.None), Other = Declare("/", Codec.None, servesAnyPath: true);
+
     private readonly ReplicationContext _context = parts.Context;
-    private readonly AgentClient _client = parts.Context.ClientOf(LinkService, new(2 * Most, Bounds.SlowProbeTimeMaxMs));
+
+    private sealed record RestoreRequest(Operation User, OperationId CreatedBy, int Moves, string[] Paths);
 
     /// <summary>Some fields with the common values that another site has now. They are as they were if no site will ever say.</summary>
     /// <returns>Null when a later attempt may succeed.</returns>
     public async Task<List<OwnField>?> WithCommonAsync(ReplicantRecord record, List<OwnField> fields)
     {
-        var (mayPass, paths) = (false, fields.ConvertAll(static field => field.Path));
+        var paths = fields.Select(static field => field.Path).ToArray();
+        var mayPass = false;
         foreach (var site in record.LocalIds.Keys.Where(site => site != _context.Site))
         {
-            var response = await AskAsync(site, CommonPath, record, paths);
-            mayPass |= response is null or { Status: NotYet };
-            if (response is not { Status: 200 }) continue;
-            var reader = new EntryReader(response.Body);
-            if (reader.Texts(paths.Count, Most) is var values && reader.IsWhole && values.Length == paths.Count)
+            var result = await SendAsync(site, Common, record, paths);
+            mayPass |= result.Status is 0 or NotYet;
+            if (result.Value is { } values && values.Length == paths.Length)
                 return [.. fields.Select((field, at) => field.With(field.Own, values[at].Length > 0 ? values[at] : null))];
         }
 
@@ -49,89 +53,83 @@ internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper)
     {
         var statuses = new List<int>();
         foreach (var site in record.LocalIds.Keys.Where(site => site != _context.Site))
-            statuses.Add((await AskAsync(site, KnownPath, record, [.. DifferenceParts.NamesOf(fields)]))?.Status ?? NotYet);
+            statuses.Add((await SendAsync(site, Known, record, [.. DifferenceParts.NamesOf(fields)])).Response?.Status ?? NotYet);
         if (statuses.Distinct().ToList() is [NotYet]) return null;
         return statuses.Contains(410) && !statuses.Contains(200);
     }
 
     /// <summary>Whether another site's replica has that site's own values.</summary>
     public async Task<bool> HasOwnValuesAsync(ReplicantRecord record, string site) =>
-        await AskAsync(site, KeptPath, record, []) is { Status: 200 };
+        (await SendAsync(site, Kept, record, [])).Outcome == CallOutcome.Succeeded;
 
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
-    {
-        if (request.Body is not { } body || Read(body) is not var (user, createdBy, moves, paths)) return new(400);
-        if (_context.Mesh.WhyNotWriter(user.Replicant.Service, request.Site, [_context.Site]) is not null) return new(403);
-        if (parts.Index.Find(user.Replicant) is not { } record || record.CreatedBy != createdBy
-            || !parts.Groups.SitesOf(record.Group).Contains(request.Site) || !record.LocalIds.ContainsKey(_context.Site))
-        {
-            return new(NotYet);
-        }
+    protected override CallRoute[] Routes() =>
+    [
+        Common.HandledBy(HandleCommonAsync),
+        Kept.HandledBy(HandleKeptAsync),
+        Known.HandledBy(HandleKnown),
+        Other.HandledBy((site, request) => new AgentResponse(SharedWith(site, request) is null ? NotYet : 404)),
+    ];
 
-        try
-        {
-            return request.Target switch
-            {
-                KeptPath => new(await SettleAsync(record) ? 200 : 409),
-                KnownPath => new(parts.Table.Find(record)?.Names.GetValueOrDefault(request.Site)?.Any(paths.Contains) == true ? 200 : 410),
-                CommonPath => record.Moves == moves ? await CommonAsync(record, user.SentBy(request.Site), paths) : new(NotYet),
-                _ => new(404),
-            };
-        }
-        catch (IOException)
-        {
-            return new(NotYet);
-        }
-    }
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller) => error is IOException ? new(NotYet) : null;
 
-    private async Task<bool> SettleAsync(ReplicantRecord record)
+    private static AgentCall<RestoreRequest, T> Declare<T>(string path, Codec<T> response, bool servesAnyPath = false)
+        where T : class => new(Endpoint, path)
+        {
+            ServesAnyPath = servesAnyPath,
+            Request = new(
+                static (writer, request) =>
+                    OperationCodec.Write(writer, request.User).Id(request.CreatedBy).Small(request.Moves).Texts(request.Paths),
+                static (ref reader) =>
+                    OperationCodec.Read(ref reader) is { } user ? new(user, reader.Id(), reader.Small(), reader.Texts(Most, Most)) : null),
+            Response = response,
+            Right = static (caller, request) =>
+                caller.WhyNotWriter(request.User.Replicant.Service) is null ? null : AgentResponse.Forbidden,
+            Discloses = static request => request.User.Replicant.Service,
+            Limits = new(2 * Most, Bounds.SlowProbeTimeMaxMs),
+            TimeoutCoversLink = true,
+            OnlyIfUp = true,
+        };
+
+    private ReplicantRecord? SharedWith(string site, RestoreRequest request) =>
+        parts.Index.Find(request.User.Replicant) is { } record && record.CreatedBy == request.CreatedBy
+        && parts.Groups.SitesOf(record.Group).Contains(site) && record.LocalIds.ContainsKey(_context.Site)
+            ? record
+            : null;
+
+    private async Task<CallReply<NoContent>> HandleKeptAsync(string site, RestoreRequest request)
     {
+        if (SharedWith(site, request) is not { } record) return new AgentResponse(NotYet);
         using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
         if (parts.Table.Find(record) is { IsOverwritten: true } entry)
             await keeper.SettleAsync(record, parts.Documents.AsOperator(record), entry.Fields);
-        return parts.Table.Find(record) is { Fields.Count: > 0, IsOverwritten: false };
+        return parts.Table.Find(record) is { Fields.Count: > 0, IsOverwritten: false } ? NoContent.Value : new AgentResponse(409);
     }
 
-    private async Task<AgentResponse> CommonAsync(ReplicantRecord record, DecodedOperation user, string[] paths)
+    private CallReply<NoContent> HandleKnown(string site, RestoreRequest request)
     {
+        if (SharedWith(site, request) is not { } record) return new AgentResponse(NotYet);
+        var isKnown = parts.Table.Find(record)?.Names.GetValueOrDefault(site)?.Any(request.Paths.Contains) == true;
+        return isKnown ? NoContent.Value : new AgentResponse(410);
+    }
+
+    private async Task<CallReply<string[]>> HandleCommonAsync(string site, RestoreRequest request)
+    {
+        if (SharedWith(site, request) is not { } record || record.Moves != request.Moves) return new AgentResponse(NotYet);
         if (parts.Groups.Find(record.Group) is not { IsReady: true } group || group.BacklogOf(record.Key).OpenAt(_context.Site) > 0)
-            return new(NotYet);
+            return new AgentResponse(NotYet);
         using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
-        var read = await parts.Documents.ReadAsync(record, user);
-        if (read.Document is not { } replica) return new(read.IsTransient && !read.IsGoneOrUnauthorized ? NotYet : 409);
+        var read = await parts.Documents.ReadAsync(record, _context.Decode(request.User).SentBy(site));
+        if (read.Document is not { } replica) return new AgentResponse(read.IsTransient && !read.IsGoneOrUnauthorized ? NotYet : 409);
         var common = parts.CommonOf(record, replica);
-        return AgentResponse.Binary(new EntryWriter().Texts(Array.ConvertAll(paths, path => FieldValues.At(common, path) ?? "")).Written);
+        return Array.ConvertAll(request.Paths, path => FieldValues.At(common, path) ?? "");
     }
 
-    // Null when the site does not answer.
-    private async Task<BufferedResponse?> AskAsync(string site, string path, ReplicantRecord record, List<string> paths)
+    private Task<CallResult<T>> SendAsync<T>(string site, AgentCall<RestoreRequest, T> call, ReplicantRecord record, string[] paths)
+        where T : class
     {
-        if (_context.Mesh.Sites.Named(site) is not { State: SiteState.Up }
-            || _context.Mesh.WhyNotAmong(record.Key.Service, site, [_context.Site]) is not null)
-        {
-            return null;
-        }
-
-        try
-        {
-            var user = new ProposedEntry(parts.Documents.AsOperator(record)).Encode();
-            var body = new EntryWriter().Bytes(user.Span).Id(record.CreatedBy).Small(record.Moves).Texts(paths).Written;
-            return await _client.PostInTimeAsync(site, path, body, _context.Time, _context.Closing);
-        }
-        catch (Exception e) when (e is IOException or TimeoutException)
-        {
-            return null;
-        }
-    }
-
-    private (DecodedOperation User, OperationId CreatedBy, int Moves, string[] Paths)? Read(ReadOnlyMemory<byte> body)
-    {
-        var reader = new EntryReader(body);
-        var (entry, createdBy, moves) = (reader.Bytes(Bounds.GroupEntrySizeMax), reader.Id(), reader.Small());
-        var paths = reader.Texts(Most, Most);
-        return reader.IsWhole && GroupEntry.Decode(entry) is ProposedEntry proposed
-            ? (_context.Decode(proposed.Operation), createdBy, moves, paths)
-            : null;
+        var request = new RestoreRequest(parts.Documents.AsOperator(record), record.CreatedBy, record.Moves, paths);
+        return _context.Agents.SendAsync(site, call.With(request), _context.Closing);
     }
 }

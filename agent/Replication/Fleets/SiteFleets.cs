@@ -52,7 +52,7 @@ internal sealed class SiteFleets
             Closing = context.Closing,
         });
         Commands = new(Site);
-        Service = new FleetService(Site.Parts, new(Site, Commands));
+        Service = new FleetService(Site.Parts, new(Site, Commands), context.Mesh);
     }
 
     public FleetSite Site { get; }

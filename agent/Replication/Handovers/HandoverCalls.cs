@@ -1,6 +1,4 @@
-using System.Text;
 using Cheops.Agent.Calls.Agents;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -43,11 +41,29 @@ internal sealed record HandoverReply(HandoverPhase Phase, bool IsDone = true, st
 
 /// <summary>Carries the steps of handovers between agents.</summary>
 internal sealed class HandoverCalls(ReplicationContext context, Func<HandoverStep, Handover, string, Task<HandoverReply>> take)
-    : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+    : AgentServer(Endpoint, context.Mesh)
 {
     public const string LinkService = "cheops.handovers";
 
-    private readonly AgentClient _client = context.ClientOf(LinkService, new(Bounds.MoveCallSizeMax, Bounds.MoveCallTimeMaxMs));
+    private static readonly AgentEndpoint Endpoint = new(LinkService, Bounds.GroupEntrySizeMax)
+    {
+        Malformed = AgentResponse.Text(400, "the step is malformed"),
+    };
+
+    private static readonly AgentCall<StepRequest, HandoverReply> TakeStep = new(Endpoint, "/")
+    {
+        ServesAnyPath = true,
+        Request = new(
+            static (writer, request) => writer.Byte((byte)request.Step).Bytes(request.Handover.Encode().Span).Text(request.Text),
+            ReadStep),
+        Response = new(
+            static (writer, reply) => writer.Byte((byte)reply.Phase).Byte(reply.IsDone ? (byte)1 : (byte)0).Text(reply.Text),
+            static (ref reader) => new((HandoverPhase)reader.Byte(), reader.Byte() != 0, reader.Text(Bounds.MoveCallSizeMax))),
+        Right = RequireParticipant,
+        Limits = new(Bounds.MoveCallSizeMax, Bounds.MoveCallTimeMaxMs),
+    };
+
+    private sealed record StepRequest(HandoverStep Step, Handover Handover, string Text);
 
     /// <summary>Has a site take a step, also this one.</summary>
     /// <exception cref="CommandException">The site refuses the handover.</exception>
@@ -55,43 +71,34 @@ internal sealed class HandoverCalls(ReplicationContext context, Func<HandoverSte
     public async Task<HandoverReply> CallAsync(string site, HandoverStep step, Handover handover, string text = "")
     {
         if (site == context.Site) return await take(step, handover, text);
-        var request = new EntryWriter().Byte((byte)step).Bytes(handover.Encode().Span).Text(text);
-        var response = await _client.PostAsync(site, "/", request.Written);
-        if (response.Status != 200)
-        {
-            var said = Encoding.UTF8.GetString(response.Body.Span);
-            throw response.Status is 403 or 409 ? new CommandException(response.Status, said) : new IOException($"{site}: {said}");
-        }
-
-        var reader = new EntryReader(response.Body);
-        var reply = new HandoverReply((HandoverPhase)reader.Byte(), reader.Byte() != 0, reader.Text(Bounds.MoveCallSizeMax));
-        return reader.IsWhole ? reply : throw new IOException($"the response of {site} is malformed");
+        var result = await context.Agents.SendAsync(site, TakeStep.With(new(step, handover, text)));
+        if (result.Outcome != CallOutcome.Refused) return result.ValueOrThrow();
+        throw result.Status is 403 or 409
+            ? new CommandException(result.Status, result.Refusal)
+            : new IOException($"{site}: {result.Refusal}");
     }
 
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() =>
+        [TakeStep.HandledBy(async (_, request) => await take(request.Step, request.Handover, request.Text))];
+
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller) => error is IOException or OperationCanceledException
+        ? AgentResponse.Text(error is CommandException refused ? refused.Status : 503, error.Message)
+        : null;
+
+    private static StepRequest? ReadStep(ref EntryReader reader) =>
+        (HandoverStep)reader.Byte() is var step and >= HandoverStep.Begin and <= HandoverStep.Cancel
+        && Handover.Decode(reader.Bytes(Bounds.GroupEntrySizeMax)) is { } handover
+            ? new(step, handover, reader.Text(Bounds.MoveCallSizeMax))
+            : null;
+
+    private static AgentResponse? RequireParticipant(CallingSite caller, StepRequest request)
     {
-        var reader = new EntryReader(request.Body ?? default);
-        var step = (HandoverStep)reader.Byte();
-        var (handover, text) = (Handover.Decode(reader.Bytes(Bounds.GroupEntrySizeMax)), reader.Text(Bounds.MoveCallSizeMax));
-        if (!reader.IsWhole || handover is null || step is < HandoverStep.Begin or > HandoverStep.Cancel
-            || !handover.Sites.Contains(request.Site) || !handover.Sites.Contains(context.Site))
-        {
-            return AgentResponse.Text(400, "the step is malformed");
-        }
+        var sites = request.Handover.Sites;
+        if (!sites.Contains(caller.Site) || !sites.Contains(caller.Here)) return Endpoint.Malformed;
 
         // A handover that has begun must be able to end, whatever was narrowed since.
-        if (step <= HandoverStep.Bind && context.Mesh.WhyNotWriter(handover.Key.Service, request.Site, [context.Site]) is { } refusal)
-            return AgentResponse.Text(403, refusal);
-        try
-        {
-            var reply = await take(step, handover, text);
-            var writer = new EntryWriter().Byte((byte)reply.Phase).Byte(reply.IsDone ? (byte)1 : (byte)0);
-            return AgentResponse.Binary(writer.Text(reply.Text).Written);
-        }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
-        {
-            return AgentResponse.Text(e is CommandException refused ? refused.Status : 503, e.Message);
-        }
+        return request.Step <= HandoverStep.Bind ? caller.RequireWriter(request.Handover.Key.Service) : null;
     }
 }

@@ -186,7 +186,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
                 Deleted = Deleted,
                 Former = new(store, _parts.Table, _log.DeriveKey("former values")),
             };
-            var group = new MergeGroup(steps, TransferService.ClientOf(_parts.Context));
+            var group = new MergeGroup(steps, _parts.Context.Agents);
             if (_isStarted)
             {
                 store.SaveGroup();

@@ -14,29 +14,39 @@ namespace Cheops.Agent.Replication.Model;
 /// Nobody waits for the call, and it is not repeated.
 /// A preflight's 401 counts only if the origin's service allows the same read.
 /// </remarks>
-internal sealed class RefusedUsers(ReplicationContext context) : AgentService(LinkService, 2 * Bounds.ResponseExcerptSizeMax)
+internal sealed class RefusedUsers(ReplicationContext context) : AgentServer(Notify.Endpoint, context.Mesh)
 {
-    public const string LinkService = "cheops.refusals";
-
     /// <summary>Most operations that are remembered, at each end.</summary>
     private const int OperationsMax = 4_096;
 
     /// <summary>The client of an older operation has long had its response, also if the sites' clocks differ.</summary>
     private const int AgeMaxMs = 600_000;
 
-    private readonly AgentClient _client = context.ClientOf(LinkService, new(Bounds.ResponseExcerptSizeMax, Bounds.OwnCallTimeMaxMs));
-    private readonly ExpiringMap<OperationId, bool> _told = new(OperationsMax, TimeSpan.MaxValue, context.Time);
+    private static readonly AgentCall<Refusal, NoContent> Notify = new(new("cheops.refusals", 2 * Bounds.ResponseExcerptSizeMax), "/")
+    {
+        ServesAnyPath = true,
+        Request = new(
+            static (writer, refusal) => writer.Id(refusal.Operation).Text(refusal.Reason),
+            static (ref reader) => new(reader.Id(), reader.Text(Bounds.ResponseExcerptSizeMax))),
+        Response = Codec.None,
+        Right = static (caller, _) => caller.RequireAnywhere(Access.Write),
+        Limits = new(Bounds.ResponseExcerptSizeMax, Bounds.OwnCallTimeMaxMs),
+    };
+
+    private readonly ExpiringMap<OperationId, bool> _sent = new(OperationsMax, TimeSpan.MaxValue, context.Time);
     private readonly ExpiringMap<(OperationId, string Site), string> _heard = new(OperationsMax, TimeSpan.MaxValue, context.Time);
+
+    private sealed record Refusal(OperationId Operation, string Reason);
 
     /// <summary>Tells the origin of another site's operation, once. The reason names this site and the setting.</summary>
     public void Tell(Operation operation, string reason)
     {
         var isOld = context.Time.GetUtcNow().ToUnixTimeMilliseconds() - operation.AtUnixMs > AgeMaxMs;
-        if (isOld || operation.Origin == context.Site || operation.Method == "GET" || _told.TryGet(operation.Id, out _)) return;
-        _told.Set(operation.Id, true);
-        _ = PostAsync(operation.Origin, new EntryWriter().Id(operation.Id).Text(Excerpts.Of(reason)).Written);
+        if (isOld || operation.Origin == context.Site || operation.Method == "GET" || _sent.TryGet(operation.Id, out _)) return;
+        _sent.Set(operation.Id, true);
+        _ = SendAsync(operation.Origin, new(operation.Id, Excerpts.Of(reason)));
 
-        async Task PostAsync(string site, ReadOnlyMemory<byte> body) => await _client.PostAsync(site, "/", body).IgnoringErrors();
+        async Task SendAsync(string site, Refusal refusal) => await context.Agents.SendAsync(site, Notify.With(refusal)).IgnoringErrors();
     }
 
     /// <summary>Why an operation waits at a site, if that site has refused its user or that of an earlier one; else null.</summary>
@@ -51,12 +61,11 @@ internal sealed class RefusedUsers(ReplicationContext context) : AgentService(Li
     }
 
     /// <inheritdoc/>
-    protected override Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() => [Notify.HandledBy(HandleRefusal)];
+
+    private CallReply<NoContent> HandleRefusal(string site, Refusal refusal)
     {
-        var reader = new EntryReader(request.Body ?? default);
-        var (id, reason) = (reader.Id(), reader.Text(Bounds.ResponseExcerptSizeMax));
-        var status = !reader.IsWhole ? 400 : context.Mesh.GrantTo(request.Site).Most < Access.Write ? 403 : 200;
-        if (status == 200) _heard.Set((id, request.Site), reason);
-        return Task.FromResult(new AgentResponse(status));
+        _heard.Set((refusal.Operation, site), refusal.Reason);
+        return NoContent.Value;
     }
 }

@@ -33,6 +33,9 @@ internal sealed class ReplicationContext
     /// <summary>Enforces the time bounds of calls to other agents.</summary>
     public required Deadlines Deadlines { get; init; }
 
+    /// <summary>Calls other sites' agents.</summary>
+    public AgentClient Agents => field ??= new(Mesh, Deadlines);
+
     public required TimeProvider Time { get; init; }
 
     /// <summary>Makes and compares the identities of this site's replicas.</summary>
@@ -127,6 +130,6 @@ internal sealed class ReplicationContext
             OnBug = bug => Events.Publish(new HousekeepingFailed(Quotes.TraceOf(bug))),
         };
 
-    /// <summary>A client for a service that other sites' agents offer.</summary>
-    public AgentClient ClientOf(string service, CallLimits limits) => new(service, limits, Mesh, Deadlines);
+    /// <summary>A client for an <see cref="AgentService"/>.</summary>
+    public AgentClient ClientOf(string service, CallLimits limits) => new(Mesh, Deadlines) { Undeclared = (service, limits) };
 }

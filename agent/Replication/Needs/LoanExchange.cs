@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
@@ -14,7 +13,7 @@ namespace Cheops.Agent.Replication.Needs;
 /// Tells each lending site what this site has made with its resources, so that it can warn of their deletion also while this site is
 /// away. Two sites exchange all that they have borrowed from each other, after each change and after a start of either.
 /// </summary>
-internal sealed class LoanExchange : AgentService
+internal sealed class LoanExchange : AgentServer
 {
     /// <summary>Most borrowers that a lending site is told of; the newest count.</summary>
     private const int LoansToldMax = 2_048;
@@ -22,25 +21,33 @@ internal sealed class LoanExchange : AgentService
     /// <summary>Bytes of what a lending site is told.</summary>
     private const int LoansToldSizeMax = 1024 * 1024;
 
-    public const string LinkService = "cheops.loans";
+    private static readonly AgentCall<string, string> Exchange = new(new("cheops.loans", LoansToldSizeMax), "/")
+    {
+        ServesAnyPath = true,
+        Request = Codec.Utf8,
+        Response = Codec.Utf8,
+
+        // A site learns only of its own resources, and its loans count only for the services that it may read.
+        Right = CallRights.AnySite,
+        Limits = new(LoansToldSizeMax, Bounds.ResponseTimeMaxMs),
+        Feature = PeerFeature.Loans,
+        Compresses = true,
+    };
 
     private readonly ReplicationContext _context;
     private readonly LoanBook _loans, _lent;
-    private readonly AgentClient _client;
     private readonly WorkQueue<string> _queue;
 
     // By site: what it is to know, and what it was told last, with the session of its agent.
-    private readonly ConcurrentDictionary<string, string> _due = new(), _told = new(), _sessions = new();
+    private readonly ConcurrentDictionary<string, string> _due = new(), _sent = new(), _sessions = new();
     private Borrower[]? _seenLoans, _seenLent;
 
     public LoanExchange(ReplicationContext context, LoanBook loans, LoanBook lent)
-        : base(LinkService, LoansToldSizeMax)
+        : base(Exchange.Endpoint, context.Mesh)
     {
-        (_context, _loans, _lent) = (context, loans, lent);
-        _client = new(LinkService, new(LoansToldSizeMax, Bounds.ResponseTimeMaxMs), context.Mesh, context.Deadlines)
-        {
-            Compresses = true,
-        };
+        _context = context;
+        _loans = loans;
+        _lent = lent;
         _queue = context.NewQueue<string>(ExchangeAsync, new Backoff(Bounds.HeartbeatMs, Bounds.NeedPauseMaxMs), isConcurrent: true);
     }
 
@@ -60,7 +67,7 @@ internal sealed class LoanExchange : AgentService
         {
             // A link that is made on demand shows neither the features nor the session of the site's agent while it is idle.
             if (_context.Mesh.Sites.Named(name) is { State: SiteState.Up } site && (site.IsIdle || site.Has(PeerFeature.Loans))
-                && (_told.GetValueOrDefault(name) != text || (!site.IsIdle && _sessions.GetValueOrDefault(name) != SessionOf(name))))
+                && (_sent.GetValueOrDefault(name) != text || (!site.IsIdle && _sessions.GetValueOrDefault(name) != SessionOf(name))))
             {
                 behind.Add(name);
             }
@@ -71,19 +78,22 @@ internal sealed class LoanExchange : AgentService
     }
 
     /// <inheritdoc/>
-    protected override Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() => [Exchange.HandledBy(HandleExchange)];
+
+    private CallReply<string> HandleExchange(string site, string loans)
     {
-        if (request.Body is { } body) Take(request.Site, body);
-        return Task.FromResult(request.Body is null ? new(400) : AgentResponse.Text(200, BorrowedFrom(request.Site)));
+        Take(site, loans);
+        return BorrowedFrom(site);
     }
 
     // A refusal would be the same next time, so only a lost call is repeated.
     private async Task<WorkResult> ExchangeAsync(string site)
     {
-        var (text, session) = (_due[site], SessionOf(site));
-        var response = await _client.PostAsync(site, "/", Encoding.UTF8.GetBytes(text));
-        if (response.Status == 200) Take(site, response.Body);
-        (_told[site], _sessions[site]) = (text, session);
+        var text = _due[site];
+        var session = SessionOf(site);
+        if ((await _context.Agents.SendAsync(site, Exchange.With(text))).ThrowIfLost().Value is { } loans) Take(site, loans);
+        _sent[site] = text;
+        _sessions[site] = session;
         return WorkResult.Done;
     }
 
@@ -95,10 +105,11 @@ internal sealed class LoanExchange : AgentService
         return LoanBook.Write(borrowers.AsSpan(Math.Max(0, borrowers.Length - LoansToldMax)));
     }
 
-    private void Take(string site, ReadOnlyMemory<byte> text)
+    private void Take(string site, string text)
     {
-        var (grant, told) = (_context.Mesh.GrantTo(site), LoanBook.Read(Encoding.UTF8.GetString(text.Span), LoansToldMax));
-        _lent.Replace(site, Array.FindAll(told.All(), one => grant.Of(one.Loan.Service) >= Access.Read && IsSegment(one.Id)
+        var grant = _context.Mesh.GrantTo(site);
+        var received = LoanBook.Read(text, LoansToldMax);
+        _lent.Replace(site, Array.FindAll(received.All(), one => grant.Of(one.Loan.Service) >= Access.Read && IsSegment(one.Id)
             && _context.Profiles.For(one.Service).Resources.GetValueOrDefault(one.Resource) is { } kind
             && Lending.MayBorrow(kind, one.Loan)));
 

@@ -33,29 +33,13 @@ internal sealed class Preflight(
     NameConflictCheck names,
     NumberedReferences references,
     LookedUpVariables variables,
-    InstanceClient client,
     StandIns standIns,
-    IReplicaVariant variants) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
+    IReplicaVariant variants) : AgentServer(PreflightCalls.Endpoint, context.Mesh)
 {
     /// <summary>
     /// Most open operations of a group whose sites still get a preflight. With more, the sites are too far behind to judge.
     /// </summary>
     private const int PreflightOpenMax = 1_000;
-
-    public const string LinkService = "cheops.trials";
-
-    private const string ReferencesPath = "/references";
-    private const string DryRunPath = "/dry-run";
-
-    // The last byte of a response. Agents of the earlier releases read any value but 0 as "exists".
-    private const byte Exists = 1;
-    private const byte ExistsWithAnotherId = 2;
-
-    // Stands for the status 401. Agents of the earlier releases take it for no refusal, since they would not look at their own service.
-    private const int UnknownUser = 1;
-
-    private readonly AgentClient _client =
-        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Timeouts.PreflightMs));
 
     /// <summary>Asks those of the sites that are up; null when none refuses.</summary>
     /// <param name="create">The create.</param>
@@ -69,8 +53,8 @@ internal sealed class Preflight(
         // A look at the name needs no body, which would cross the line twice. An objection is asked again, with all of the request.
         var isByName = create.IsOptimistic() && context.ProfileOf(create.Replicant).Trial is null && !names.HasUniqueKey(create)
             && TenantMarks.Of(create) is not { AreGuessed: true };
-        var request = new ProposedEntry(isByName ? create.WithBody(default) : create).Encode();
-        var refusals = await ThatCountAsync(create, await Task.WhenAll(asked.Select(site => AskAsync(site, "/", request, responded))));
+        var call = PreflightCalls.Create.With(isByName ? create.WithBody(default) : create);
+        var refusals = await ThatCountAsync(create, await Task.WhenAll(asked.Select(site => AskAsync(site, call, responded))));
 
         // A 403 does not count from a site that has yet to execute what may grant the permission.
         var profile = context.ProfileOf(create.Replicant);
@@ -104,8 +88,8 @@ internal sealed class Preflight(
         if (!NumberedReferences.AreRecorded(change)) return null;
 
         // Agents of the earlier releases ignore the path, and would take a create for the usual question.
-        var request = new ProposedEntry(change.WithBody(default) with { Kind = OperationKind.Update }).Encode();
-        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, ReferencesPath, request, compared)));
+        var call = PreflightCalls.References.With(change.WithBody(default) with { Kind = OperationKind.Update });
+        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, call, compared)));
         return refusals.FirstOrDefault(refusal => refusal is not null);
     }
 
@@ -117,8 +101,8 @@ internal sealed class Preflight(
         DecodedOperation change, ImmutableArray<string> sites, Action<string> responded)
     {
         if (!change.BodyHash.IsEmpty) return [];
-        var request = new ProposedEntry(change with { Kind = OperationKind.Update }).Encode();
-        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, DryRunPath, request, responded)));
+        var call = PreflightCalls.DryRun.With(change with { Kind = OperationKind.Update });
+        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, call, responded)));
         return refusals.OfType<PreflightRefusal>();
     }
 
@@ -139,26 +123,11 @@ internal sealed class Preflight(
         && context.Mesh.WhyNotAmong(operation.Replicant.Service, site.Name, [context.Site]) is null);
 
     // An agent of the first release responds with an error, or not at all.
-    private async Task<PreflightRefusal?> AskAsync(string site, string path, ReadOnlyMemory<byte> request, Action<string>? responded = null)
+    private async Task<PreflightRefusal?> AskAsync(string site, OutgoingCall<PreflightResponse> call, Action<string>? responded)
     {
-        try
-        {
-            var response = await _client.PostInTimeAsync(site, path, request, context.Time, context.Closing);
-            var reader = new EntryReader(response.Body);
-            var (status, message, exists) = (reader.Small(), reader.Text(Bounds.ResponseExcerptSizeMax), reader.Byte());
-            if (response.Status != 200 || !reader.IsWhole) return null;
-            responded?.Invoke(site);
-            if (status == UnknownUser) status = 401;
-
-            // The message travels without marks, and is mostly the service's.
-            return status is >= 400 and < 500
-                ? new PreflightRefusal(site, status, Quotes.Of(message), exists != 0) { HasAnotherId = exists == ExistsWithAnotherId }
-                : null;
-        }
-        catch (Exception e) when (e is IOException or TimeoutException)
-        {
-            return null;
-        }
+        if ((await context.Agents.SendAsync(site, call, context.Closing)).Value is not { } response) return null;
+        responded?.Invoke(site);
+        return response.Refusal is { } refusal ? refusal with { Site = site } : null;
     }
 
     // A site that has yet to create the namespace, for example, would refuse a create that it accepts a moment later.
@@ -205,53 +174,54 @@ internal sealed class Preflight(
         other.MetaId.Length > 0 && (operation.Replicant.MetaId == other.MetaId || references.Mentions(other.MetaId));
 
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
-    {
-        if (request.Body is not { } body || GroupEntry.Decode(body) is not ProposedEntry { Operation: var sent }) return new(400);
-        if (request.Target is not (ReferencesPath or DryRunPath) && sent.Kind != OperationKind.Create) return new(400);
+    protected override CallRoute[] Routes() =>
+    [
+        PreflightCalls.Create.HandledBy((site, sent) => HandleCreateAsync(context.Decode(sent.SentBy(site)))),
+        PreflightCalls.References.HandledBy((site, sent) => CompareReferencesAsync(context.Decode(sent.SentBy(site)))),
+        PreflightCalls.DryRun.HandledBy((site, sent) => HandleDryRunAsync(context.Decode(sent.SentBy(site)))),
+    ];
 
-        var operation = context.Decode(sent.SentBy(request.Site));
-        if (client.WhyNotAllowed(operation) is { } reason) return Respond(new(context.Site, 403, reason, AlreadyExists: false));
-        if (standIns.For(operation) is { Withheld: not null }) return RespondUnasked(operation, request.Target);
-        if (request.Target == ReferencesPath) return await CompareReferencesAsync(operation);
-        var refusal = request.Target == DryRunPath ? await TryHereAsync(operation)
-            : HasPrerequisiteLeft(operation) || IsForTheLog(operation) ? null
-            : await CheckAsync(variants.ForThisSite(operation, null, isDecided: false));
-        if (refusal is { AlreadyExists: true } && IsForTheLog(operation)) refusal = null;
-        return Respond(refusal);
+    // No service has accepted the request yet, so a stand-in that only repeats asks nothing.
+    private bool IsWithheld(DecodedOperation operation) => standIns.For(operation) is { Withheld: not null };
+
+    private async Task<CallReply<PreflightResponse>> HandleCreateAsync(DecodedOperation create)
+    {
+        // A create that the stand-in would not repeat either is refused.
+        if (IsWithheld(create))
+        {
+            return standIns.For(create with { IsAcceptedAtOrigin = true })?.Withheld is { } reason
+                ? new PreflightResponse(new PreflightRefusal(context.Site, 401, reason, AlreadyExists: false))
+                : AgentResponse.Forbidden;
+        }
+
+        var refusal = HasPrerequisiteLeft(create) || IsForTheLog(create)
+            ? null
+            : await CheckAsync(variants.ForThisSite(create, null, isDecided: false));
+        return new PreflightResponse(refusal is { AlreadyExists: true } && IsForTheLog(create) ? null : refusal);
     }
 
-    private static AgentResponse Respond(PreflightRefusal? refusal)
-    {
-        byte exists = refusal switch { { HasAnotherId: true } => ExistsWithAnotherId, { AlreadyExists: true } => Exists, _ => 0 };
-        var (status, message) = (refusal?.Status ?? 0, Excerpts.Of(Quotes.Shown(refusal?.Message ?? "")));
-        return AgentResponse.Binary(new EntryWriter().Small(status == 401 ? UnknownUser : status).Text(message).Byte(exists).Written);
-    }
-
-    // No service has accepted the request yet, so a stand-in that only repeats asks nothing. A create that it would not repeat is refused.
-    private AgentResponse RespondUnasked(DecodedOperation operation, string path) =>
-        path is not (ReferencesPath or DryRunPath) && standIns.For(operation with { IsAcceptedAtOrigin = true })?.Withheld is { } reason
-            ? Respond(new(context.Site, 401, reason, AlreadyExists: false))
-            : new(403);
+    private async Task<CallReply<PreflightResponse>> HandleDryRunAsync(DecodedOperation change) =>
+        IsWithheld(change) ? AgentResponse.Forbidden : new PreflightResponse(await TryHereAsync(change));
 
     // Under '&&' this site's replica may be deleted already, or its create undecided. Only the group's order says whether a name is free.
     private bool IsForTheLog(DecodedOperation create) => create.Operator == Operation.Strong
         && (HasPrerequisiteLeft(create)
             || (names.ReplicantOf(create) is { } record && groups.SitesOf(record.Group).Contains(create.Origin)));
 
-    private async Task<AgentResponse> CompareReferencesAsync(DecodedOperation change)
+    private async Task<CallReply<PreflightResponse>> CompareReferencesAsync(DecodedOperation change)
     {
+        if (IsWithheld(change)) return AgentResponse.Forbidden;
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         var isQuiet = groups.All.All(group => group.OpenCount <= PreflightOpenMax && group.Open(IsUnderWay).IsEmpty);
         try
         {
-            return Respond(await references.CompareAsync(change, isQuiet, ReadOptions.None, deadline.Token) is { } mismatch
+            return new PreflightResponse(await references.CompareAsync(change, isQuiet, ReadOptions.None, deadline.Token) is { } mismatch
                 ? new PreflightRefusal(context.Site, mismatch.Status, mismatch.Reason, AlreadyExists: false)
                 : null);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
-            return new(503);
+            return AgentResponse.Unavailable;
         }
 
         bool IsUnderWay(OperationView open) =>

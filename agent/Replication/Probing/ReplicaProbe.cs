@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Calls.Agents;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -39,30 +38,40 @@ internal sealed record ContentProbe(DecodedOperation Described, Comparison OfOld
 /// Compares a representation with what sites have under a replicant's name, and changes nothing. Each site reads and compares for
 /// itself, as the same user, and responds with the names of the fields that differ. No value travels back.
 /// </summary>
-internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer comparer)
-    : AgentService(LinkService, Bounds.GroupEntrySizeMax + Bounds.ComparedSizeMax)
+internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer comparer) : AgentServer(Endpoint, context.Mesh)
 {
     /// <summary>How long another site may read data to compare them, for a command with <c>--wait</c>.</summary>
     private const int UnlimitedProbeTimeMaxMs = 6 * 3_600_000;
 
     public const string LinkService = "cheops.looks";
 
-    private const string WholePath = "/whole";
-    private const string GivenFieldsPath = "/said";
-    private const string ContentPath = "/content";
-
     // No entry has version 0, so agents of earlier releases refuse a request that begins with it.
     private const byte ContentMark = 0;
 
     private static readonly byte[] NoFields = "{}"u8.ToArray();
 
-    private readonly AgentClient _client = context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Timeouts.ProbeMs));
+    private static readonly AgentEndpoint Endpoint = new(LinkService, Bounds.GroupEntrySizeMax + Bounds.ComparedSizeMax);
 
-    private readonly AgentClient _patientClient =
-        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.SlowProbeTimeMaxMs));
+    private static readonly Codec<Operation> Representations = OperationCodec.Where(HasMetaId);
+    private static readonly Codec<ReplicaObservation> Observations = new(WriteObservation, ReadObservation);
 
-    private readonly AgentClient _unlimitedClient =
-        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, UnlimitedProbeTimeMaxMs));
+    private static readonly AgentCall<Operation, ReplicaObservation>
+        Whole = Declare("/whole", Representations, Observations, static described => described),
+        GivenFields = Declare("/said", Representations, Observations, static described => described, servesAnyPath: true);
+
+    private static readonly AgentCall<ContentRequest, ReplicaObservation> Content = Declare<ContentRequest>(
+        "/content",
+        new(
+            static (writer, request) => OperationCodec.Write(writer.Byte(ContentMark), request.Head).Bytes(request.Content.Span),
+            static (ref reader) => reader.Byte() == ContentMark && OperationCodec.Read(ref reader) is { } head && HasMetaId(head)
+                ? new(head, reader.Bytes(Bounds.ComparedSizeMax))
+                : null),
+        new(
+            static (writer, observation) => WriteObservation(writer, observation).Byte(observation.IsGone ? (byte)1 : (byte)0),
+            static (ref reader) => ReadObservation(ref reader) is { } seen ? seen with { IsGone = reader.Byte() != 0 } : null),
+        static request => request.Head);
+
+    private sealed record ContentRequest(Operation Head, ReadOnlyMemory<byte> Content);
 
     /// <summary>Asks the sites concurrently. This site may be among them.</summary>
     /// <param name="described">An operation whose body is the representation, with meta-ids, and whose user the sites read as.</param>
@@ -102,17 +111,17 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     /// <summary>Asks the sites concurrently to compare in both directions, parts and data included. This site may be among them.</summary>
     public async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(ContentProbe probe, IEnumerable<string> sites)
     {
-        var (head, content) = (probe.Described.WithBody(default), probe.Content?.Encode() ?? []);
-        var request = new EntryWriter().Byte(ContentMark).Bytes(new ProposedEntry(head).Encode().Span).Bytes(content).Written;
+        var head = probe.Described.WithBody(default);
+        var content = probe.Content?.Encode() ?? [];
         var isLarge = content.Length > Bounds.BodyMemorySizeMax || probe.Content is { HasData: true };
-        var client = isLarge && probe.IsUnlimited ? _unlimitedClient
-            : isLarge || probe.IsPatient || probe.IsUnlimited ? _patientClient
-            : _client;
+        int? timeoutMs = isLarge && probe.IsUnlimited ? UnlimitedProbeTimeMaxMs
+            : isLarge || probe.IsPatient || probe.IsUnlimited ? Bounds.SlowProbeTimeMaxMs
+            : null;
+        var call = Content.With(new(head, content), timeoutMs);
         return [.. await Task.WhenAll(sites.Select(site => site == context.Site ? comparer.CompareAsync(head, probe.Content) : Ask(site)))];
 
         async Task<ReplicaObservation> Ask(string site) =>
-            await AskAsync(site, head.Replicant.Service, client, ContentPath, request)
-            ?? await AskOldAgentAsync(site, probe) with { IsOfOldAgent = true };
+            await AskAsync(site, call) ?? await AskOldAgentAsync(site, probe) with { IsOfOldAgent = true };
     }
 
     // Of what is too large for such an agent, it can say only whether it is there.
@@ -124,35 +133,22 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
             + $"upgrade {site}") : seen;
     }
 
-    private async Task<ReplicaObservation> AskAsync(string site, DecodedOperation described, Comparison comparison, bool isPatient) =>
-        await AskAsync(
-            site,
-            described.Replicant.Service,
-            isPatient ? _patientClient : _client,
-            comparison == Comparison.Whole ? WholePath : GivenFieldsPath,
-            new ProposedEntry(described).Encode())
-        ?? NotTold(site, 400);
+    private async Task<ReplicaObservation> AskAsync(string site, DecodedOperation described, Comparison comparison, bool isPatient)
+    {
+        var call = (comparison == Comparison.Whole ? Whole : GivenFields).With(described, isPatient ? Bounds.SlowProbeTimeMaxMs : null);
+        return await AskAsync(site, call) ?? NotTold(site, 400);
+    }
 
     // Null when the site's agent does not understand the request.
-    private async Task<ReplicaObservation?> AskAsync(
-        string site, string service, AgentClient client, string path, ReadOnlyMemory<byte> request)
-    {
-        if (context.Mesh.Sites.FirstOrDefault(other => other.Name == site) is not { State: SiteState.Up })
-            return Unknown(site, $"{site} is down");
-
-        // The question carries this site's content.
-        if (context.Mesh.WhyNotAmong(service, site, [context.Site]) is { } refusal) return Unknown(site, refusal);
-        try
+    private async Task<ReplicaObservation?> AskAsync(string site, OutgoingCall<ReplicaObservation> call) =>
+        await context.Agents.SendAsync(site, call, context.Closing) switch
         {
-            var response = await client.PostInTimeAsync(site, path, request, context.Time, context.Closing);
-            if (response.Status == 400) return null;
-            return (response.Status == 200 ? Decode(site, response.Body, path == ContentPath) : null) ?? NotTold(site, response.Status);
-        }
-        catch (Exception e) when (e is IOException or TimeoutException)
-        {
-            return Unknown(site, $"{site} does not respond: {e.Message}");
-        }
-    }
+            { Value: { } observation } => observation with { Site = site },
+            { Status: 400 } => null,
+            { Status: > 0 and var status } => NotTold(site, status),
+            { Outcome: CallOutcome.Lost } lost => Unknown(site, $"{site} does not respond: {lost.Reason}"),
+            var unsent => Unknown(site, unsent.Reason),
+        };
 
     private static ReplicaObservation Unknown(string site, string reason) => new(site, ReplicaCondition.Unknown, Detail: reason);
 
@@ -160,39 +156,59 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         Unknown(site, $"the agent of {site} responds {status}, and may need an upgrade");
 
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() =>
+    [
+        Whole.HandledBy((site, sent) => HandleRepresentationAsync(site, sent, Comparison.Whole)),
+        GivenFields.HandledBy((site, sent) => HandleRepresentationAsync(site, sent, Comparison.GivenFields)),
+        Content.HandledBy(HandleContentAsync),
+    ];
+
+    private static AgentCall<T, ReplicaObservation> Declare<T>(
+        string path, Codec<T> request, Codec<ReplicaObservation> response, Func<T, Operation> operationOf, bool servesAnyPath = false)
+        where T : class => new(Endpoint, path)
+        {
+            ServesAnyPath = servesAnyPath,
+            Request = request,
+            Response = response,
+
+            // The comparer refuses a site that may not write, as it does for this site's own probes.
+            Right = CallRights.JudgedByServer,
+            Discloses = sent => operationOf(sent).Replicant.Service,
+            Limits = new(4 * Bounds.ResponseExcerptSizeMax, Timeouts.ProbeMs),
+            TimeoutCoversLink = true,
+            OnlyIfUp = true,
+        };
+
+    private async Task<CallReply<ReplicaObservation>> HandleRepresentationAsync(string site, Operation sent, Comparison comparison)
     {
-        var isContent = request.Target == ContentPath;
-        if (request.Body is not { } body || (isContent ? Split(body) : (body, default)) is not var (entry, content)) return new(400);
-        if (GroupEntry.Decode(entry) is not ProposedEntry { Operation: { Replicant.MetaId.Length: > 0 } sent }) return new(400);
-        var described = context.Decode(sent.SentBy(request.Site));
+        var described = context.Decode(sent.SentBy(site));
         using var documents = context.Documents.Open();
-        await DocumentShare.CoverAsync(isContent ? content : described.Body);
-
-        var observation = isContent
-            ? await comparer.CompareAsync(described, ResourceContent.Decode(content.Span))
-            : await comparer.CompareAsync(described, request.Target == WholePath ? Comparison.Whole : Comparison.GivenFields);
-        var writer = new EntryWriter()
-            .Byte((byte)observation.Condition)
-            .Byte(observation.IsReplica ? (byte)1 : (byte)0)
-            .Text(observation.LocalId)
-            .Text(observation.Identity)
-            .Text(Excerpts.Of(Quotes.Shown(observation.Detail)));
-        return AgentResponse.Binary((isContent ? writer.Byte(observation.IsGone ? (byte)1 : (byte)0) : writer).Written);
+        await DocumentShare.CoverAsync(described.Body);
+        return await comparer.CompareAsync(described, comparison);
     }
 
-    private static (ReadOnlyMemory<byte> Entry, ReadOnlyMemory<byte> Content)? Split(ReadOnlyMemory<byte> body)
+    private async Task<CallReply<ReplicaObservation>> HandleContentAsync(string site, ContentRequest request)
     {
-        var reader = new EntryReader(body);
-        var (mark, entry, content) = (reader.Byte(), reader.Bytes(Bounds.GroupEntrySizeMax), reader.Bytes(Bounds.ComparedSizeMax));
-        return reader.IsWhole && mark == ContentMark ? (entry, content) : null;
+        var head = context.Decode(request.Head.SentBy(site));
+        using var documents = context.Documents.Open();
+        await DocumentShare.CoverAsync(request.Content);
+        return await comparer.CompareAsync(head, ResourceContent.Decode(request.Content.Span));
     }
 
-    private static ReplicaObservation? Decode(string site, ReadOnlyMemory<byte> bytes, bool isContent)
+    private static bool HasMetaId(Operation operation) => operation.Replicant.MetaId.Length > 0;
+
+    private static EntryWriter WriteObservation(EntryWriter writer, ReplicaObservation observation) => writer
+        .Byte((byte)observation.Condition)
+        .Byte(observation.IsReplica ? (byte)1 : (byte)0)
+        .Text(observation.LocalId)
+        .Text(observation.Identity)
+        .Text(Excerpts.Of(Quotes.Shown(observation.Detail)));
+
+    // The site does not travel: the caller knows it.
+    private static ReplicaObservation? ReadObservation(ref EntryReader reader)
     {
-        var reader = new EntryReader(bytes);
         var observation = new ReplicaObservation(
-            site,
+            Site: "",
             (ReplicaCondition)reader.Byte(),
             IsReplica: reader.Byte() != 0,
             reader.Text(Bounds.LocalIdSizeMax),
@@ -201,7 +217,6 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
 
         // The detail travels without marks. Only that of a refusal has a service's text.
         if (observation.Condition == ReplicaCondition.Refused) observation = observation with { Detail = Quotes.Of(observation.Detail) };
-        if (isContent) observation = observation with { IsGone = reader.Byte() != 0 };
-        return reader.IsWhole && Enum.IsDefined(observation.Condition) ? observation : null;
+        return Enum.IsDefined(observation.Condition) ? observation : null;
     }
 }

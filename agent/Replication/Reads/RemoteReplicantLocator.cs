@@ -23,7 +23,7 @@ internal readonly record struct LocatorCounters(long Asked, long Shed);
 /// Only sites that are up and announce replicas in their heartbeats are asked, nearest first. They know a replicant by its meta-id alone.
 /// </remarks>
 internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRegistry groups, ResourceIndex index)
-    : AgentService(LinkService, 0)
+    : AgentServer(Locate.Endpoint, context.Mesh)
 {
     /// <summary>Most sites that are asked, nearest first, whether a path names a replicant of theirs.</summary>
     private const int RemoteSitesMax = 128;
@@ -42,8 +42,26 @@ internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRe
 
     public const string LinkService = "cheops.replicants";
 
+    // The target is a slash, the service and the path.
+    private static readonly AgentCall<ServicePath, Found> Locate = new(new(LinkService, requestSizeMax: 0), "/")
+    {
+        Method = "GET",
+        ServesAnyPath = true,
+        Request = new(
+            static _ => default,
+            static (_, target) => target.IndexOf('/', 1) is > 0 and var end ? new(target[1..end], target[end..]) : new("", ""),
+            static request => $"/{request.Service}{request.Path}"),
+        Response = new(static found => Encoding.ASCII.GetBytes($"{found.CreatedBy} {found.Moves} {found.Group}"), DecodeFound)
+        {
+            MediaType = AgentResponse.TextType,
+        },
+
+        // The service's profile says whether a read of the path needs more than read access.
+        Right = CallRights.JudgedByServer,
+        Limits = new(1024, Timeouts.RemoteMs),
+    };
+
     private readonly Lock _gate = new();
-    private readonly AgentClient _client = context.ClientOf(LinkService, new(1024, Timeouts.RemoteMs));
 
     private readonly ExpiringMap<(string Service, string Path), Task<Found?>> _cache =
         new(RemoteCachedMax, TimeSpan.FromMilliseconds(RemoteCacheKeepMs), context.Time);
@@ -56,7 +74,10 @@ internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRe
 
     private sealed record Holders(ImmutableArray<SiteStatus> Mesh, ImmutableArray<string> Sites);
 
-    private readonly record struct Found(string Site, OperationId CreatedBy, int Moves, GroupId Group);
+    private sealed record ServicePath(string Service, string Path);
+
+    // The site does not travel: the caller knows it.
+    private sealed record Found(OperationId CreatedBy, int Moves, GroupId Group, string Site = "");
 
     public LocatorCounters Counters
     {
@@ -85,18 +106,28 @@ internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRe
     }
 
     /// <inheritdoc/>
-    /// <remarks>The target is a slash, the service and the path.</remarks>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() => [Locate.HandledBy(HandleLocateAsync)];
+
+    private static Found? DecodeFound(ReadOnlyMemory<byte> body) =>
+        Encoding.ASCII.GetString(body.Span).Split(' ') is [var create, var moved, var group]
+        && OperationId.TryParse(create, out var createdBy)
+        && int.TryParse(moved, NumberStyles.None, CultureInfo.InvariantCulture, out var moves)
+        && OperationId.TryParse(group, out var groupId)
+            ? new(createdBy, moves, new GroupId(groupId.Value))
+            : null;
+
+    private async Task<CallReply<Found>> HandleLocateAsync(string site, ServicePath request)
     {
-        var end = request.Target.IndexOf('/', 1);
-        var (service, path) = end < 0 ? ("", []) : (request.Target[1..end], Encoding.ASCII.GetBytes(request.Target[end..]));
+        var service = request.Service;
+        var path = Encoding.ASCII.GetBytes(request.Path);
         var needed = context.Profiles.For(service).WhyNoRead(path) is null ? Access.Read : Access.Write;
-        if (context.Mesh.GrantTo(request.Site).Of(service) < needed) return new(403);
-        if (!index.MayName(service, path)) return new(404);
-        if (!index.Expected.IsRecovered && await groups.WaitForRecoveryAsync(service, path, isRead: false) is not null) return new(503);
+        if (context.Mesh.GrantTo(site).Of(service) < needed) return AgentResponse.Forbidden;
+        if (!index.MayName(service, path)) return AgentResponse.NotFound;
+        if (!index.Expected.IsRecovered && await groups.WaitForRecoveryAsync(service, path, isRead: false) is not null)
+            return AgentResponse.Unavailable;
         return index.FindByMetaId(service, path) is { Operator: not Operation.OfFleet } record
-            ? AgentResponse.Text(200, $"{record.CreatedBy} {record.Moves} {record.Group}")
-            : new(404);
+            ? new Found(record.CreatedBy, record.Moves, record.Group)
+            : AgentResponse.NotFound;
     }
 
     // The mesh swaps its list of sites whole, so a race here only computes the same list twice.
@@ -123,35 +154,20 @@ internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRe
             }
 
             _counters = _counters with { Asked = _counters.Asked + 1 };
-            _cache.Set(key, lookup = AskAllAsync($"/{key.Service}{key.Path}"));
+            _cache.Set(key, lookup = AskAllAsync(Locate.With(new(key.Service, key.Path))));
             return lookup;
         }
     }
 
-    private async Task<Found?> AskAllAsync(string target)
+    private async Task<Found?> AskAllAsync(OutgoingCall<Found> call)
     {
         await Scheduling.Yield();
-        var found = (await Task.WhenAll(CurrentHolders().Select(site => AskAsync(site, target)))).OfType<Found>().ToArray();
+        var found = (await Task.WhenAll(CurrentHolders().Select(site => AskAsync(site, call)))).OfType<Found>().ToArray();
 
         // During a move two groups know the replicant, and the new one counts.
         return found.DistinctBy(replicant => replicant.CreatedBy).Count() == 1 ? found.MaxBy(replicant => replicant.Moves) : null;
     }
 
-    private async Task<Found?> AskAsync(string site, string target)
-    {
-        try
-        {
-            return await _client.GetAsync(site, target) is { Status: 200 } response
-                && Encoding.ASCII.GetString(response.Body.Span).Split(' ') is [var create, var moved, var group]
-                && OperationId.TryParse(create, out var createdBy)
-                && int.TryParse(moved, NumberStyles.None, CultureInfo.InvariantCulture, out var moves)
-                && OperationId.TryParse(group, out var groupId)
-                    ? new Found(site, createdBy, moves, new GroupId(groupId.Value))
-                    : null;
-        }
-        catch (IOException)
-        {
-            return null;
-        }
-    }
+    private async Task<Found?> AskAsync(string site, OutgoingCall<Found> call) =>
+        (await context.Agents.SendAsync(site, call)).Value is { } found ? found with { Site = site } : null;
 }

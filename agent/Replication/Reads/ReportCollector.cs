@@ -27,17 +27,12 @@ internal sealed class ReportCollector(ReplicationContext context, GroupRegistry 
     internal const int ReportPollMs = 50;
 
     /// <summary>How long one attempt to get a site's report may take, and one to catch up with its groups.</summary>
-    private const int ReportTimeMaxMs = 5_000;
+    internal const int ReportTimeMaxMs = 5_000;
 
     /// <summary>How long an agent that gives no report is allowed for telling of its groups.</summary>
     private const int OlderReportTimeMs = 2 * Bounds.HeartbeatMs;
 
-    /// <summary>The largest report.</summary>
-    private const int ReportSizeMax = 4 * 1024 * 1024;
-
     private static readonly Backoff Retries = new(Bounds.FollowPauseMinMs, Bounds.FollowPauseMaxMs);
-
-    private readonly AgentClient _client = context.ClientOf(SiteReporter.LinkService, new(ReportSizeMax, ReportTimeMaxMs));
 
     // The result is null for a site that went away before its report counted.
     private readonly Dictionary<string, Task<SiteReport?>> _asked = new(StringComparer.Ordinal);
@@ -129,8 +124,8 @@ internal sealed class ReportCollector(ReplicationContext context, GroupRegistry 
 
     private async Task<SiteReport> AskAsync(string site)
     {
-        var response = await _client.GetAsync(site, "/");
-        if (response.Status == 200) return SiteReport.Read(response.Body.Span);
+        var result = await context.Agents.SendAsync(site, SiteReporter.Fetch.With(NoContent.Value));
+        if (result.ThrowIfLost().Value is { } report) return report;
 
         // An agent of 0.2.0 or earlier gives no report. It tells of its groups unasked, within a heartbeat of seeing this site.
         if (context.Mesh.Sites.Named(site) is not { } older || context.Mesh.WhyNotAmong(null, site, [context.Site]) is not null)

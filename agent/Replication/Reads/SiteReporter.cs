@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
@@ -5,13 +6,31 @@ using Cheops.Agent.Replication.Model;
 namespace Cheops.Agent.Replication.Reads;
 
 /// <summary>Gives a site without data its <see cref="SiteReport"/>. As a witness this site knows groups of other sites too.</summary>
-internal sealed class SiteReporter(ReplicationContext context, GroupRegistry groups, PeerVersions versions) : AgentService(LinkService, 0)
+internal sealed class SiteReporter(ReplicationContext context, GroupRegistry groups, PeerVersions versions)
+    : AgentServer(Fetch.Endpoint, context.Mesh)
 {
     public const string LinkService = "cheops.reports";
 
+    /// <summary>The largest report.</summary>
+    private const int ReportSizeMax = 4 * 1024 * 1024;
+
+    public static readonly AgentCall<NoContent, SiteReport> Fetch = new(new(LinkService, requestSizeMax: 0), "/")
+    {
+        Method = "GET",
+        ServesAnyPath = true,
+        Request = Codec.None,
+        Response = new(static report => Encoding.UTF8.GetBytes(report.Write()), static body => SiteReport.Read(body.Span))
+        {
+            MediaType = AgentResponse.TextType,
+        },
+
+        // A barred site gets an empty report. A refusal would pass for that of an earlier agent.
+        Right = CallRights.AnySite,
+        Limits = new(ReportSizeMax, ReportCollector.ReportTimeMaxMs),
+    };
+
     /// <inheritdoc/>
-    protected override Task<AgentResponse> HandleAsync(AgentRequest request) =>
-        Task.FromResult(AgentResponse.Text(200, ReportFor(request.Site).Write()));
+    protected override CallRoute[] Routes() => [Fetch.HandledBy((site, _) => ReportFor(site))];
 
     private SiteReport ReportFor(string asker)
     {

@@ -22,9 +22,23 @@ namespace Cheops.Agent.Replication.Runs;
 /// <c>skip</c>.
 /// </remarks>
 internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups, ResourceIndex index, RunWatch watch)
-    : AgentService(LinkService, 2 * OperationId.Size)
+    : AgentServer(GiveUp.Endpoint, context.Mesh)
 {
-    public const string LinkService = "cheops.waits";
+    // The response names what the operation has waited for, and is empty for nothing.
+    private static readonly AgentCall<GiveUpRequest, string> GiveUp = new(new("cheops.waits", 2 * OperationId.Size), "/")
+    {
+        ServesAnyPath = true,
+        Request = new(
+            static request => Encoding.ASCII.GetBytes(request.Operation.ToString()),
+            static body => OperationId.TryParse(Encoding.ASCII.GetString(body.Span), out var id) ? new(id) : null),
+        Response = Codec.Utf8,
+
+        // A site of the group that may write to the service. Only the stored operation names those.
+        Right = CallRights.JudgedByServer,
+        Limits = new(Bounds.TargetSizeMax, Timeouts.ApiMs / 2),
+        TimeoutCoversLink = true,
+        Feature = PeerFeature.Waits,
+    };
 
     private readonly string _site = context.Site;
     private readonly RunTable _runs = index.Store.Runs;
@@ -67,13 +81,9 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
                 return awaited.Name;
             }
 
-            if (context.Mesh.Sites.Named(site) is { EntryVersion: > 0 } known && !known.Has(PeerFeature.Waits)) return null;
-            var client = context.ClientOf(LinkService, new(Bounds.TargetSizeMax, Timeouts.ApiMs / 2));
-            var id = Encoding.ASCII.GetBytes(operation.Id.ToString());
-            var response = await client.PostInTimeAsync(site, "/", id, context.Time, context.Closing);
-            if (!hasRuns && response.Status is 403 or 404) return null;
-            if (response.Status != 200) throw new IOException($"its agent responds {response.Status}");
-            return response.Body.IsEmpty ? null : Encoding.UTF8.GetString(response.Body.Span);
+            var result = await context.Agents.SendAsync(site, GiveUp.With(new(operation.Id)), context.Closing);
+            if (result.Outcome == CallOutcome.TooOld || (!hasRuns && result.Status is 403 or 404)) return null;
+            return result.ValueOrThrow() is [_, ..] name ? name : null;
         }
         catch (Exception e) when (e is IOException or TimeoutException)
         {
@@ -85,25 +95,25 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
     }
 
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() => [GiveUp.HandledBy(HandleGiveUpAsync)];
+
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller) =>
+        error is CommandException refused ? new(refused.Status) : null;
+
+    private async Task<CallReply<string>> HandleGiveUpAsync(string site, GiveUpRequest request)
     {
-        if (request.Body is not { } body || !OperationId.TryParse(Encoding.ASCII.GetString(body.Span), out var id)) return new(400);
         foreach (var group in groups.All)
         {
-            if (!group.RemainingSites.Contains(request.Site) || group.Find(id) is not { } operation) continue;
-            if (context.Mesh.WhyNotWriter(operation.Key.Service, request.Site, [_site]) is not null) return new(403);
-            try
-            {
-                return AgentResponse.Text(200, await GiveUpAsync(group.Id, operation, _site) ?? "");
-            }
-            catch (CommandException e)
-            {
-                return new(e.Status);
-            }
+            if (!group.RemainingSites.Contains(site) || group.Find(request.Operation) is not { } operation) continue;
+            if (context.Mesh.WhyNotWriter(operation.Key.Service, site, [_site]) is not null) return AgentResponse.Forbidden;
+            return await GiveUpAsync(group.Id, operation, _site) ?? "";
         }
 
-        return new(404);
+        return AgentResponse.NotFound;
     }
+
+    private sealed record GiveUpRequest(OperationId Operation);
 
     private sealed class Wait(AwaitedRun run, string reason)
     {

@@ -1,6 +1,4 @@
 using System.Collections.Concurrent;
-using System.Text;
-using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
@@ -22,13 +20,11 @@ internal sealed class MirrorSender : IDisposable
     /// <summary>How often a site is told again what it should know.</summary>
     internal const int MirrorSendAgainMs = 300_000;
 
-    private static readonly CallLimits Limits = new(Bounds.MirrorStatesSizeMax, Timeouts.MirrorSendMs);
     private static readonly TimeSpan ResendPeriod = TimeSpan.FromMilliseconds(MirrorSendAgainMs);
 
     private readonly IMesh _mesh;
     private readonly MirrorStore _mirrors;
     private readonly AgentClient _client;
-    private readonly AgentClient _compressing;
     private readonly TimeProvider _time;
     private readonly ConcurrentDictionary<string, Peer> _peers = new(StringComparer.Ordinal);
     private readonly WorkQueue<string> _queue;
@@ -39,9 +35,11 @@ internal sealed class MirrorSender : IDisposable
     /// <summary>Starts the periodic sending.</summary>
     public MirrorSender(IMesh mesh, MirrorStore mirrors, Deadlines deadlines, TimeProvider time)
     {
-        (_mesh, _mirrors, _time, _expiredAt) = (mesh, mirrors, time, time.GetTimestamp());
-        _client = new AgentClient(MirrorReceiver.ServiceName, Limits, mesh, deadlines);
-        _compressing = new AgentClient(MirrorReceiver.ServiceName, Limits, mesh, deadlines) { Compresses = true };
+        _mesh = mesh;
+        _mirrors = mirrors;
+        _time = time;
+        _expiredAt = time.GetTimestamp();
+        _client = new AgentClient(mesh, deadlines);
         _queue = new WorkQueue<string>(SyncAsync, Backoff.Constant(MirrorRetryMs), time) { IsConcurrent = true };
         var period = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
         _timer = time.CreateTimer(static state => ((MirrorSender)state!).Tick(), this, period, period);
@@ -149,7 +147,7 @@ internal sealed class MirrorSender : IDisposable
     {
         peer.MayHaveCopies = true;
         var states = string.Join('\n', own.Select(static mirror => mirror.State));
-        var wanted = Encoding.ASCII.GetString((await PostAsync(site, "/states", Encoding.ASCII.GetBytes(states))).Span).Split('\n');
+        var wanted = (await _client.SendAsync(site, MirrorReceiver.States.With(states))).ValueOrThrow().Split('\n');
         var judgesCreators = _mesh.Sites.Any(other => other.Name == site && other.Has(PeerFeature.KnownMakers));
         var unanswering = new List<string>();
         var due = own.Where(mirror => wanted.Contains(mirror.State) && peer.Refused.GetValueOrDefault(mirror.Name) != mirror.State);
@@ -163,7 +161,7 @@ internal sealed class MirrorSender : IDisposable
             }
 
             var sent = mirror with { Others = [], Text = stored.Text, Creator = judgesCreators ? stored.Creator : default };
-            var result = Encoding.ASCII.GetString((await PostAsync(site, "/thing", sent.Write())).Span);
+            var result = (await _client.SendAsync(site, MirrorReceiver.Resource.With(sent))).ValueOrThrow();
             if (result == MirrorReceiver.Later) unanswering.Add(mirror.Service);
             if (result == MirrorReceiver.Refused) peer.Refused[mirror.Name] = mirror.State;
             else peer.Refused.TryRemove(mirror.Name, out _);
@@ -171,13 +169,6 @@ internal sealed class MirrorSender : IDisposable
 
         peer.MayHaveCopies = own.Length > 0;
         if (unanswering is [var service, ..]) throw new IOException($"{site} cannot take resources of {service} now");
-    }
-
-    private async Task<ReadOnlyMemory<byte>> PostAsync(string site, string path, ReadOnlyMemory<byte> body)
-    {
-        // A resource travels with its creator's headers.
-        var response = await (path == "/states" ? _compressing : _client).PostAsync(site, path, body);
-        return response.Status == 200 ? response.Body : throw new IOException($"{site} responds to {path} with {response.Status}");
     }
 
     /// <summary>Stops the periodic sending.</summary>

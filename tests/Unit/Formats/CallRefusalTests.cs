@@ -48,6 +48,12 @@ public sealed class CallRefusalTests : RecordedSites
         }
 
         Golden.Check("calls-refusals");
+
+        // Members need other sites than these: see MemberCallTests. A call for any path has had the unknown one.
+        Assert.All(
+            DeclaredCallTests.All.Where(call => call.Endpoint.Name != "cheops.members"),
+            call => Assert.Contains(
+                samples, sample => sample.Service == call.Endpoint.Name && (call.ServesAnyPath || sample.Line == $"POST {call.Path}")));
     }
 
     private static Sample[] Samples(ReplicantRecord record)
@@ -87,8 +93,8 @@ public sealed class CallRefusalTests : RecordedSites
             new("cheops.merges", 2 * Part, "POST /", [1, .. both, .. Long(7), .. Int(2), .. Int(0), .. Bytes([0])]),
             new("cheops.rosters", Part, "POST /remove", [.. Text("Site9"), 0]),
             new("cheops.rosters", Part, "POST /exchange", [.. Texts("Site2", "Site3"), .. Bytes([])]),
-            new("cheops.known", Bounds.MirrorStatesSizeMax, "POST /states", Raw("name 5")),
-            new("cheops.known", Bounds.MirrorStatesSizeMax, "POST /thing", [.. mirror, .. Text(""), .. Text("{}")]),
+            new("cheops.known", 256 * 1024, "POST /states", Raw("name 5")),
+            new("cheops.known", 256 * 1024, "POST /thing", [.. mirror, .. Text(""), .. Text("{}")]),
             .. ofFleets.Select(path => new Sample("cheops.fleets", Edition.ContentSizeMax + Bounds.HeadSizeMax, $"POST /{path}", [])),
             new("cheops.handovers", Entry, "POST /", [4, .. Bytes(handover.Encode().ToArray()), .. Text("")]),
             new("cheops.ping", Bounds.PingBodySizeMax, "POST /4097", []),
@@ -123,7 +129,7 @@ public sealed class CallRefusalTests : RecordedSites
         if (await Sites.WithTimeAsync(sending) is not { } response) return $"{title}: the stream ends";
         var type = response.Field("Content-Type");
         var shown = service == "cheops.ping" ? $"{response.Content.Length} bytes"
-            : type == "text/plain" ? response.Content.Replace('\n', ',')
+            : type == "text/plain" ? string.Concat(response.Content.Select(static c => c == '\n' ? ',' : c < ' ' ? '.' : c))
             : string.Join(' ', Encoding.Latin1.GetBytes(response.Content).Chunk(8).Select(Convert.ToHexStringLower));
         return $"{title}: {response.FirstLine.Split(' ')[1]} {type} {shown}";
     }

@@ -1,15 +1,28 @@
 using System.Globalization;
-using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Pinging;
 using Cheops.Agent.Transport;
 
 namespace Cheops.Tests.Unit.Mesh;
 
 /// <summary>Three sites behind shaped lines that call each other, each call with a time-out of one second.</summary>
-internal sealed class SitesOnLines() : AgentService("cheops.test", int.MaxValue), IExchangeHandler, IRequestLog
+internal sealed class SitesOnLines() : AgentServer(Call.Endpoint, mesh: null!), IExchangeHandler, IRequestLog
 {
+    private static readonly AgentCall<EchoRequest, Payload> Call = new(new("cheops.test", int.MaxValue), "/")
+    {
+        ServesAnyPath = true,
+        Request = new(
+            static request => request.Body,
+            static (body, target) => new(int.Parse(target[1..], CultureInfo.InvariantCulture), body),
+            static request => string.Create(CultureInfo.InvariantCulture, $"/{request.ResponseSize}")),
+        Response = Codec.Bytes,
+        Right = CallRights.AnySite,
+        Limits = new(int.MaxValue, 1000),
+        TimeoutCoversLink = true,
+    };
+
     private static readonly string[] Names = ["Site1", "Site2", "Site3"];
     private Deadlines _deadlines = null!;
 
@@ -68,10 +81,8 @@ internal sealed class SitesOnLines() : AgentService("cheops.test", int.MaxValue)
     public async Task<double> CallAsync(int responseSize, int requestSize = 0, string from = "Site1")
     {
         var begun = Mesh.Simulator.Now;
-        var client = new AgentClient(Name, new CallLimits(int.MaxValue, 1000), Mesh[from], _deadlines);
-        var path = string.Create(CultureInfo.InvariantCulture, $"/{responseSize}");
-        var response = await client.PostInTimeAsync("Site2", path, Bytes(requestSize), Mesh.Simulator.Time, default);
-        Assert.True(response.Body.Span.SequenceEqual(Bytes(responseSize)));
+        var result = await new AgentClient(Mesh[from], _deadlines).SendAsync("Site2", Call.With(new(responseSize, Bytes(requestSize))));
+        Assert.True(result.ValueOrThrow().Bytes.Span.SequenceEqual(Bytes(responseSize)));
         return (Mesh.Simulator.Now - begun).TotalSeconds;
     }
 
@@ -90,11 +101,13 @@ internal sealed class SitesOnLines() : AgentService("cheops.test", int.MaxValue)
 
     public void Unexpected(Exchange exchange, Exception error) => Failures.Add($"{error}");
 
-    protected override Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() => [Call.HandledBy(EchoAsync)];
+
+    private static async Task<CallReply<Payload>> EchoAsync(string site, EchoRequest request)
     {
-        var size = int.Parse(request.Target[1..], CultureInfo.InvariantCulture);
-        Assert.True(request.Body!.Value.Span.SequenceEqual(Bytes(request.Body.Value.Length)));
-        return size < 0 ? new TaskCompletionSource<AgentResponse>().Task : Task.FromResult(AgentResponse.Binary(Bytes(size)));
+        Assert.True(request.Body.Span.SequenceEqual(Bytes(request.Body.Length)));
+        if (request.ResponseSize < 0) await new TaskCompletionSource().Task;
+        return new Payload(Bytes(request.ResponseSize));
     }
 
     private ExchangeOrigin OriginOf(InboundStream link) => new() { Service = Name, Scheme = "http", ClientAddress = "", Link = link };

@@ -124,7 +124,7 @@ public sealed class ClientWaitTests : IAsyncLifetime
     public async Task A_preflight_without_a_response_delays_a_create_by_its_bound()
     {
         _sites["Site1"].Between = static (_, opening, channel) =>
-            opening.Service == Preflight.LinkService ? MemoryTransport.Pair().Client : channel;
+            opening.Service == PreflightCalls.Endpoint.Name ? MemoryTransport.Pair().Client : channel;
         var (answer, waitedMs) = await CreateAsync("second");
         Assert.Equal("Site1=applied; Site2=applied", answer.Field("Cheops-Replicas"));
         Assert.InRange(waitedMs, Bounds.PreflightTimeMaxMs, Bounds.PreflightTimeMaxMs + (2 * Bounds.DeadlineSweepMs) + AgreeingMs);

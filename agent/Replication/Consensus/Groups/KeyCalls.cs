@@ -21,15 +21,27 @@ internal sealed class KeyMissingException(string detail, bool isLost) : IOExcept
 /// has stored, among which may be one for the caller.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
-internal sealed class KeyCalls(GroupRunnerParts parts) : AgentService(LinkService, SealedPart.KeysSizeMax)
+internal sealed class KeyCalls(GroupRunnerParts parts) : AgentServer(Fetch.Endpoint, parts.Shared.Context.Mesh)
 {
-    public const string LinkService = "cheops.keys";
-
     /// <summary>Most calls at a time, since a site with a new disk may lack the keys of a whole backlog.</summary>
     private const int CallsMax = 16;
 
-    private readonly AgentClient _client = parts.Shared.Context.ClientOf(LinkService, new(SealedPart.KeysSizeMax, Bounds.OwnCallTimeMaxMs));
+    private static readonly AgentCall<KeyRequest, Payload> Fetch = new(new("cheops.keys", SealedPart.KeysSizeMax), "/")
+    {
+        ServesAnyPath = true,
+        Request = new(
+            static (writer, request) => writer.Id(new(request.Group.Value)).Id(request.Part).Text(request.PublicKey),
+            static (ref reader) => new(new(reader.Id().Value), reader.Id(), reader.Text(SealedPart.KeysSizeMax))),
+        Response = Codec.Bytes,
+
+        // A member of the group that may write to the service, which only the stored operation names.
+        Right = CallRights.JudgedByServer,
+        Limits = new(SealedPart.KeysSizeMax, Bounds.OwnCallTimeMaxMs),
+    };
+
     private readonly SemaphoreSlim _calls = new(CallsMax);
+
+    private sealed record KeyRequest(GroupId Group, OperationId Part, string PublicKey);
 
     /// <summary>The part with keys that this site can open.</summary>
     /// <exception cref="KeyMissingException">No member has given such keys.</exception>
@@ -42,8 +54,7 @@ internal sealed class KeyCalls(GroupRunnerParts parts) : AgentService(LinkServic
             // An earlier release reads only the shared key.
             var own = envelopes.PublicKey;
             if (!PublicKeys.AreSeparate(parts.Shared.Instance.Signer.KeyOf(member))) own = PublicKeys.Parse(own).Shared;
-            var question = new EntryWriter().Id(new(group.Value)).Id(part.Id).Text(own).Written;
-            if (await AskAsync(member, question) is not { } keys) awaited.Add(member);
+            if (await AskAsync(member, new(group, part.Id, own)) is not { Bytes: var keys }) awaited.Add(member);
             else if (part with { Keys = keys } is var given && envelopes.Open(given) is not null) return given;
         }
 
@@ -55,39 +66,30 @@ internal sealed class KeyCalls(GroupRunnerParts parts) : AgentService(LinkServic
     }
 
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
-    {
-        var reader = new EntryReader(request.Body ?? default);
-        var (group, id, publicKey) = (new GroupId(reader.Id().Value), reader.Id(), reader.Text(SealedPart.KeysSizeMax));
-        if (!reader.IsWhole) return new(400);
-        if (parts.Groups.Find(group) is not { Group: not null } runner) return new(404);
-        if (!runner.Replicas.Members.Contains(request.Site)) return new(403);
-        try
-        {
-            if (await runner.Payloads.ReadSealedAsync(id) is not var (outline, part)) return new(404);
-            var grant = parts.Shared.Context.Mesh.GrantTo(request.Site);
-            if (grant.WhyNot(Access.Write, outline.Replicant.Service, request.Site, parts.Site) is not null) return new(403);
+    protected override CallRoute[] Routes() => [Fetch.HandledBy(HandleFetchAsync)];
 
-            var isReader = runner.Founding.Sites.Contains(parts.Site);
-            return AgentResponse.Binary(isReader && parts.Shared.Instance.Envelopes.WrapFor(part, publicKey) is { } own ? own : part.Keys);
-        }
-        catch (IOException)
-        {
-            return new(503);
-        }
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller) =>
+        error is IOException ? AgentResponse.Unavailable : null;
+
+    private async Task<CallReply<Payload>> HandleFetchAsync(string site, KeyRequest request)
+    {
+        if (parts.Groups.Find(request.Group) is not { Group: not null } runner) return AgentResponse.NotFound;
+        if (!runner.Replicas.Members.Contains(site)) return AgentResponse.Forbidden;
+        if (await runner.Payloads.ReadSealedAsync(request.Part) is not var (outline, part)) return AgentResponse.NotFound;
+        if (parts.Shared.Context.Mesh.GrantTo(site).Of(outline.Replicant.Service) < Access.Write) return AgentResponse.Forbidden;
+
+        var isReader = runner.Founding.Sites.Contains(parts.Site);
+        return new Payload(isReader && parts.Shared.Instance.Envelopes.WrapFor(part, request.PublicKey) is { } own ? own : part.Keys);
     }
 
     // Null when the member cannot tell now.
-    private async Task<ReadOnlyMemory<byte>?> AskAsync(string member, ReadOnlyMemory<byte> question)
+    private async Task<Payload?> AskAsync(string member, KeyRequest request)
     {
         await _calls.WaitAsync(parts.Closing);
         try
         {
-            return await _client.PostAsync(member, "/", question) is { Status: 200 } response ? response.Body : Absent.Bytes;
-        }
-        catch (IOException)
-        {
-            return Absent.Bytes;
+            return (await parts.Shared.Context.Agents.SendAsync(member, Fetch.With(request))).Value;
         }
         finally
         {

@@ -1,7 +1,5 @@
 using System.Collections.Immutable;
-using System.Text;
 using Cheops.Agent.Calls.Agents;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Consensus.State;
@@ -31,27 +29,48 @@ internal enum MoveStatus : byte
 /// <param name="Status">What has become of it.</param>
 /// <param name="Sites">Its sites, if it exists; else empty.</param>
 /// <param name="Detail">The same for a person, with what to do; empty when it is gone.</param>
-internal readonly record struct ReplicantLocation(MoveStatus Status, ImmutableArray<string> Sites, string Detail);
+internal sealed record ReplicantLocation(MoveStatus Status, ImmutableArray<string> Sites, string Detail);
 
 /// <summary>
 /// The calls between agents that moves need. A group's log says where a replicant has gone, but not whether it still exists there, so
 /// that is asked from group to group. A site that leaves a replicant has another site found the new group.
 /// </summary>
-internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, ResourceIndex index)
-    : AgentService(LinkService, Bounds.MoveCallSizeMax)
+internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, ResourceIndex index) : AgentServer(Endpoint, context.Mesh)
 {
     /// <summary>
     /// Groups through which one replicant that has moved on and on is followed, when a request names sites that it has left.
     /// </summary>
     private const int MoveHopsMax = 64;
 
-    public const string LinkService = "cheops.moves";
+    private static readonly AgentEndpoint Endpoint = new("cheops.moves", Bounds.MoveCallSizeMax) { Oversized = new(413) };
 
-    private const string WherePath = "/where";
-    private const string FoundPath = "/found";
+    private static readonly AgentCall<WhereRequest, ReplicantLocation> Where = new(Endpoint, "/where")
+    {
+        Request = new(
+            static (writer, request) => request.Key.Write(writer.Id(new(request.Group.Value)).Texts(request.Former).Small(request.Hops)),
+            static (ref reader) =>
+                new(new(reader.Id().Value), [.. ReadSites(ref reader)], reader.Count(int.MaxValue), ReplicantKey.Read(ref reader))),
+        Response = new(
+            static (writer, location) => writer.Byte((byte)location.Status).Texts(location.Sites).Text(location.Detail),
+            static (ref reader) => (MoveStatus)reader.Byte() is var status && Enum.IsDefined(status)
+                ? new(status, [.. ReadSites(ref reader)], reader.Text(Bounds.MoveCallSizeMax))
+                : null),
+        Right = static (caller, request) => caller.RequireWriter(request.Key.Service),
+        Limits = new(Bounds.MoveCallSizeMax, Bounds.MoveCallTimeMaxMs),
+    };
+
+    private static readonly AgentCall<string[], NoContent> Found = new(Endpoint, "/found")
+    {
+        Request = new(static (writer, sites) => writer.Texts(sites), ReadSites),
+        Response = Codec.None,
+        Malformed = NotOfGroup,
+        Right = static (caller, sites) => sites.Contains(caller.Here) ? caller.RequireWriter(null) : NotOfGroup(caller),
+        Limits = Where.Limits,
+    };
 
     private readonly string _site = context.Site;
-    private readonly AgentClient _client = context.ClientOf(LinkService, new(Bounds.MoveCallSizeMax, Bounds.MoveCallTimeMaxMs));
+
+    private sealed record WhereRequest(GroupId Group, ImmutableArray<string> Former, int Hops, ReplicantKey Key);
 
     /// <summary>Takes a group's removed sites back. A site that was removed asks for that by having another one found the group.</summary>
     public Func<GroupRunner, CancellationToken, Task<ImmutableArray<(string Site, string Reason)>>>? Readmit { get; set; }
@@ -98,34 +117,26 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
     /// <exception cref="GroupException">None of the sites could.</exception>
     public async Task FoundElsewhereAsync(ImmutableArray<string> sites, CancellationToken cancellation)
     {
-        var failures = await AskInTurnAsync(
-            sites.Remove(_site),
-            FoundPath,
-            new EntryWriter().Texts(sites).Written,
-            (site, response) => response.Status == 200 ? null : $"{site}: {Encoding.UTF8.GetString(response.Body.Span)}",
-            cancellation);
+        var (_, failures) = await AskInTurnAsync(sites.Remove(_site), Found.With([.. sites]), static _ => null, cancellation);
         if (failures is not null)
             throw new GroupException(GroupError.NotFounded, $"the group of {string.Join(" & ", sites)} cannot be formed: {failures}");
     }
 
     /// <inheritdoc/>
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    protected override CallRoute[] Routes() => [Where.HandledBy(HandleWhereAsync), Found.HandledBy(HandleFoundAsync)];
+
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller) => error switch
     {
-        try
-        {
-            return request switch
-            {
-                { Body: null } => new(413),
-                { Target: WherePath, Body: { } body } => await HandleWhereAsync(request.Site, body),
-                { Target: FoundPath, Body: { } body } => await HandleFoundAsync(request.Site, body),
-                _ => new(404),
-            };
-        }
-        catch (OperationCanceledException) when (context.Closing.IsCancellationRequested)
-        {
-            return AgentResponse.Text(503, $"the agent of {_site} is stopping");
-        }
-    }
+        OperationCanceledException when context.Closing.IsCancellationRequested =>
+            AgentResponse.Text(503, $"the agent of {_site} is stopping"),
+        GroupException => AgentResponse.Text(503, error.Message),
+        _ => null,
+    };
+
+    private static string[] ReadSites(ref EntryReader reader) => reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax);
+
+    private static AgentResponse NotOfGroup(CallingSite caller) => AgentResponse.Text(400, $"{caller.Here} is not a site of the group");
 
     // The name is free only when the replicant's former sites have executed its deletion, in whichever group on the way that was.
     private async Task<ReplicantLocation> LocateAsync(
@@ -149,7 +160,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
             var named = string.Join(" & ", sites);
             if (!sites.Contains(_site))
             {
-                var reported = await AskWhereAsync(group, sites, key, former, hops, cancellation);
+                var reported = await AskWhereAsync(sites, new(group, former, hops, key), cancellation);
                 return reported.Status == MoveStatus.Gone ? unfinished ?? reported : reported;
             }
 
@@ -197,94 +208,45 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
     private static ReplicantLocation Unknown(ReplicantKey key, string reason) =>
         new(MoveStatus.Unknown, [], $"{key.MetaId} has moved, and may or may not still exist: {reason}");
 
-    private async Task<ReplicantLocation> AskWhereAsync(
-        GroupId group,
-        ImmutableArray<string> sites,
-        ReplicantKey key,
-        ImmutableArray<string> former,
-        int hops,
-        CancellationToken cancellation)
+    private async Task<ReplicantLocation> AskWhereAsync(ImmutableArray<string> sites, WhereRequest request, CancellationToken cancellation)
     {
-        var request = new EntryWriter().Id(new OperationId(group.Value)).Texts(former).Small(hops);
-        request.Text(key.Service).Text(key.Collection).Text(key.MetaId);
-        ReplicantLocation location = default;
-        var failures = await AskInTurnAsync(sites, WherePath, request.Written, WhyUnusable, cancellation);
-        if (failures is null) return location;
-        return Unknown(key, $"none of its new sites, {string.Join(" & ", sites)}, can tell ({failures})");
-
-        string? WhyUnusable(string site, BufferedResponse response)
-        {
-            if (response.Status == 403) return Encoding.UTF8.GetString(response.Body.Span);
-            var reader = new EntryReader(response.Body);
-            location = new(
-                (MoveStatus)reader.Byte(),
-                [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)],
-                reader.Text(Bounds.MoveCallSizeMax));
-            if (response.Status != 200 || !reader.IsWhole || !Enum.IsDefined(location.Status)) return $"{site} responded {response.Status}";
-            return location.Status == MoveStatus.Unknown ? location.Detail : null;
-        }
+        var (location, failures) = await AskInTurnAsync(
+            sites, Where.With(request), static found => found.Status == MoveStatus.Unknown ? found.Detail : null, cancellation);
+        return location ?? Unknown(request.Key, $"none of its new sites, {string.Join(" & ", sites)}, can tell ({failures})");
     }
 
-    // Asks the sites, nearest first, until one response is usable. Returns null then, else the reasons of all.
-    private async Task<string?> AskInTurnAsync(
-        ImmutableArray<string> sites,
-        string path,
-        ReadOnlyMemory<byte> request,
-        Func<string, BufferedResponse, string?> whyUnusable,
-        CancellationToken cancellation)
+    // Asks the sites, nearest first, until one response is usable. Returns that, or else the reasons of all.
+    private async Task<(T? Response, string? Failures)> AskInTurnAsync<T>(
+        ImmutableArray<string> sites, OutgoingCall<T> call, Func<T, string?> whyUnusable, CancellationToken cancellation)
+        where T : class
     {
         var reasons = new List<string>();
         foreach (var site in context.Mesh.Sites.NearestFirst(sites))
         {
             cancellation.ThrowIfCancellationRequested();
-            try
-            {
-                if (whyUnusable(site, await _client.PostAsync(site, path, request)) is not { } reason) return null;
-                reasons.Add(reason);
-            }
-            catch (IOException e)
-            {
-                reasons.Add(e.Message);
-            }
+            var result = await context.Agents.SendAsync(site, call, CancellationToken.None);
+            var reason = result.Value is { } response ? whyUnusable(response)
+                : result.Refusal.Length > 0 ? $"{site}: {result.Refusal}"
+                : result.Reason;
+            if (reason is null) return (result.Value, null);
+            reasons.Add(reason);
         }
 
-        return string.Join("; ", reasons);
+        return (null, string.Join("; ", reasons));
     }
 
-    private async Task<AgentResponse> HandleWhereAsync(string from, ReadOnlyMemory<byte> request)
+    private async Task<CallReply<ReplicantLocation>> HandleWhereAsync(string from, WhereRequest request) =>
+        groups.Find(request.Group) is { } runner && runner.Founding.Sites.Contains(_site)
+            ? await LocateAsync(request.Group, runner.Founding.Sites, request.Key, request.Former, request.Hops + 1, context.Closing)
+            : Unknown(request.Key, $"{_site} does not know the group");
+
+    private async Task<CallReply<NoContent>> HandleFoundAsync(string from, string[] sites)
     {
-        var reader = new EntryReader(request);
-        var group = new GroupId(reader.Id().Value);
-        var (former, hops) = (reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax), reader.Small());
-        var key = new ReplicantKey(
-            reader.Text(Bounds.ServiceNameLengthMax), reader.Text(Bounds.TargetSizeMax), reader.Text(Bounds.LocalIdSizeMax));
-        if (!reader.IsWhole || hops < 0) return new(400);
-        if (context.Mesh.WhyNotWriter(key.Service, from, [_site]) is { } refusal) return AgentResponse.Text(403, refusal);
+        var runner = await groups.FoundAsync([.. sites], context.Closing);
 
-        var location = groups.Find(group) is { } runner && runner.Founding.Sites.Contains(_site)
-            ? await LocateAsync(group, runner.Founding.Sites, key, [.. former], hops + 1, context.Closing)
-            : Unknown(key, $"{_site} does not know the group");
-        return AgentResponse.Binary(new EntryWriter().Byte((byte)location.Status).Texts(location.Sites).Text(location.Detail).Written);
-    }
-
-    private async Task<AgentResponse> HandleFoundAsync(string from, ReadOnlyMemory<byte> request)
-    {
-        var reader = new EntryReader(request);
-        ImmutableArray<string> sites = [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
-        if (!reader.IsWhole || !sites.Contains(_site)) return AgentResponse.Text(400, $"{_site} is not a site of the group");
-        if (context.Mesh.WhyNotWriter(null, from, [_site]) is { } refusal) return AgentResponse.Text(403, refusal);
-        try
-        {
-            var runner = await groups.FoundAsync(sites, context.Closing);
-
-            // Two sites that are both removed must not ask each other in turn.
-            if (runner.Group!.Removed.Contains(_site)) return AgentResponse.Text(503, $"{_site} was removed from the group");
-            if (Readmit is not null) await Readmit(runner, context.Closing);
-            return new(200);
-        }
-        catch (GroupException e)
-        {
-            return AgentResponse.Text(503, e.Message);
-        }
+        // Two sites that are both removed must not ask each other in turn.
+        if (runner.Group!.Removed.Contains(_site)) return AgentResponse.Text(503, $"{_site} was removed from the group");
+        if (Readmit is not null) await Readmit(runner, context.Closing);
+        return NoContent.Value;
     }
 }

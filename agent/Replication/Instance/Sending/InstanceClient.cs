@@ -50,8 +50,11 @@ internal sealed class InstanceClient(
     public RequestsInFlight InFlight { get; } = new(context);
 
     /// <summary>Why this site executes nothing for an operation, by <c>CHEOPS_ALLOW</c>; null when it does.</summary>
-    public string? WhyNotAllowed(DecodedOperation operation) => !context.Mesh.Policy.Narrows ? null : context.Mesh.WhyNot(
-        Access.Write, operation.Replicant.Service, Via.To(OperationHeaders.ViaOf(operation), operation.Origin), context.Site);
+    public string? WhyNotAllowed(DecodedOperation operation) => WhyNotAllowed(context.Mesh, context.Site, operation);
+
+    /// <inheritdoc cref="WhyNotAllowed(DecodedOperation)"/>
+    public static string? WhyNotAllowed(IMesh mesh, string site, Operation operation) => !mesh.Policy.Narrows ? null : mesh.WhyNot(
+        Access.Write, operation.Replicant.Service, Via.To(OperationHeaders.ViaOf(operation), operation.Origin), site);
 
     /// <summary>Sends a request. The reply's detail explains a 401 for which no fallback helped.</summary>
     /// <param name="operation">Supplies the user and the <see cref="CallOptions"/>.</param>

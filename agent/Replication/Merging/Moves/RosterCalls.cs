@@ -3,6 +3,7 @@ using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -12,42 +13,64 @@ namespace Cheops.Agent.Replication.Merging.Moves;
 
 /// <summary>Carries rosters between the sites of a group, and an operator's removal of a site to all sites that are up.</summary>
 internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<Roster>> all, Func<ImmutableArray<string>, Roster> open)
-    : AgentService(LinkService, Bounds.MergePartSize)
+    : AgentServer(Endpoint, context.Mesh)
 {
-    public const string LinkService = "cheops.rosters";
+    private static readonly AgentEndpoint Endpoint = new("cheops.rosters", Bounds.MergePartSize) { Oversized = AgentResponse.NotFound };
 
-    private const string ExchangePath = "/exchange", RemovePath = "/remove";
+    private static readonly AgentCall<ExchangeRequest, Payload> Exchange = new(Endpoint, "/exchange")
+    {
+        Request = new(
+            static (writer, request) => writer.Texts(request.Sites).Bytes(request.Roster.Span),
+            static (ref reader) => new(GroupSites.Read(ref reader), reader.Bytes(Bounds.MergePartSize))),
+        Response = Codec.Bytes,
+        Right = static (caller, request) => GroupSites.Require(caller, request.Sites),
+        Limits = new(Bounds.MergePartSize, Timeouts.MergeFlushMs),
+    };
+
+    private static readonly AgentCall<RemoveRequest, GroupRemoval[]> Remove = new(Endpoint, "/remove")
+    {
+        Request = new(
+            static (writer, request) => writer.Text(request.Site).Byte(request.EvenIfUp ? (byte)1 : (byte)0),
+            static (ref reader) => new(reader.Text(Bounds.SiteNameLengthMax), reader.Byte() != 0)),
+        Response = new(
+            static (writer, removals) => writer.List([.. removals], static (to, one) => to.Texts(one.Sites).Text(one.Reason)),
+            static (ref reader) => [.. FactFormat.ReadList(ref reader, ReadRemoval)]),
+
+        // A site that is admitted but no admin gets a refusal for each group.
+        Right = CallRights.JudgedByServer,
+        Discloses = static _ => null,
+        Limits = Exchange.Limits,
+        Feature = PeerFeature.Operators,
+    };
+
+    private sealed record ExchangeRequest(ImmutableArray<string> Sites, ReadOnlyMemory<byte> Roster);
+
+    private sealed record RemoveRequest(string Site, bool EvenIfUp);
 
     /// <exception cref="IOException">The site has not taken the roster.</exception>
     public static async Task ExchangeAsync(ReplicationContext context, string site, Roster roster)
     {
-        var request = new EntryWriter().Texts(roster.Store.Sites).Bytes(roster.Write(new()).Written.Span);
-        roster.Read(site, await CallAsync(context, site, ExchangePath, request), isResponse: true);
+        var result = await context.Agents.SendAsync(site, Exchange.With(new(roster.Store.Sites, roster.Write(new()).Written)));
+        roster.Read(site, result.ValueOrThrow().Bytes, isResponse: true);
     }
 
     /// <inheritdoc cref="IGroupAdministration.RemoveSiteAsync"/>
     public async Task<SiteRemovalReport> RemoveAsync(string site, bool evenIfUp)
     {
-        var (removals, unreachable) = (new List<GroupRemoval>(), ImmutableArray.CreateBuilder<(string, string)>());
+        var removals = new List<GroupRemoval>();
+        var unreachable = ImmutableArray.CreateBuilder<(string, string)>();
         foreach (var other in context.Mesh.Sites)
         {
             if (other is not { IsSelf: false, IsIdle: false, State: SiteState.Up } || other.Name == site) continue;
-            if (!other.Has(PeerFeature.Operators) || context.Mesh.WhyNotAmong(null, other.Name, [context.Site]) is not null) continue;
-            try
+            var result = await context.Agents.SendAsync(other.Name, Remove.With(new(site, evenIfUp)));
+            if (result.Outcome is CallOutcome.TooOld or CallOutcome.NotAllowed) continue;
+            if (result.Value is null) unreachable.Add((other.Name, result.Reason));
+            foreach (var removal in result.Value ?? [])
             {
-                var request = new EntryWriter().Text(site).Byte(evenIfUp ? (byte)1 : (byte)0);
-                var reader = new EntryReader(await CallAsync(context, other.Name, RemovePath, request));
-                foreach (var removal in FactFormat.ReadList(ref reader, ReadRemoval))
-                {
-                    // There is no majority to overrule a site that refuses.
-                    var known = removals.FindIndex(one => one.Sites.SequenceEqual(removal.Sites));
-                    if (known < 0) removals.Add(removal);
-                    else if (!removal.IsDone) removals[known] = removal;
-                }
-            }
-            catch (IOException e)
-            {
-                unreachable.Add((other.Name, e.Message));
+                // There is no majority to overrule a site that refuses.
+                var known = removals.FindIndex(one => one.Sites.SequenceEqual(removal.Sites));
+                if (known < 0) removals.Add(removal);
+                else if (!removal.IsDone) removals[known] = removal;
             }
         }
 
@@ -60,60 +83,35 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
         return new([.. removals], unreachable.ToImmutable());
     }
 
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
-    {
-        if (context.Mesh.WhyNotWriter(null, request.Site, [context.Site]) is { } barred) return AgentResponse.Text(403, barred);
-        try
-        {
-            return request switch
-            {
-                { Target: ExchangePath, Body: { } body } => await HandleExchangeAsync(request.Site, body),
-                { Target: RemovePath, Body: { } body } => await HandleRemoveAsync(request.Site, body),
-                _ => new(404),
-            };
-        }
-        catch (IOException e)
-        {
-            return AgentResponse.Text(503, e.Message);
-        }
-    }
+    /// <inheritdoc/>
+    protected override CallRoute[] Routes() => [Exchange.HandledBy(HandleExchangeAsync), Remove.HandledBy(HandleRemoveAsync)];
+
+    /// <inheritdoc/>
+    protected override AgentResponse? Admit(CallingSite caller) => caller.RequireWriter(null);
+
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller) =>
+        error is IOException ? AgentResponse.Text(503, error.Message) : null;
 
     private static GroupRemoval ReadRemoval(ref EntryReader reader) =>
         new(StoreFrames.ReadSites(ref reader), FactFormat.ReadText(ref reader));
 
-    private static async Task<ReadOnlyMemory<byte>> CallAsync(ReplicationContext context, string site, string path, EntryWriter request)
+    private async Task<CallReply<Payload>> HandleExchangeAsync(string from, ExchangeRequest request)
     {
-        var client = context.ClientOf(LinkService, new(Bounds.MergePartSize, Timeouts.MergeFlushMs));
-        var response = await client.PostAsync(site, path, request.Written);
-        return response.Status == 200
-            ? response.Body
-            : throw new IOException($"{site} responded with {response.Status}: {Excerpts.Of(response)}");
-    }
-
-    private async Task<AgentResponse> HandleExchangeAsync(string from, ReadOnlyMemory<byte> request)
-    {
-        var reader = new EntryReader(request);
-        var (sites, epochs) = (StoreFrames.ReadSites(ref reader), reader.Bytes(Bounds.MergePartSize));
-        if (!reader.IsWhole || !sites.SequenceEqual(sites.Distinct().Order(StringComparer.Ordinal))) return new(400);
-        if (!sites.Contains(from) || !sites.Contains(context.Site)) return AgentResponse.Text(403, "the group belongs to other sites");
-        var roster = open(sites);
-        roster.Read(from, epochs, isResponse: false);
+        var roster = open(request.Sites);
+        roster.Read(from, request.Roster, isResponse: false);
         await roster.Store.SyncAsync();
-        return AgentResponse.Binary(roster.Write(new()).Written);
+        return new Payload(roster.Write(new()).Written);
     }
 
-    private async Task<AgentResponse> HandleRemoveAsync(string from, ReadOnlyMemory<byte> request)
+    private async Task<CallReply<GroupRemoval[]>> HandleRemoveAsync(string from, RemoveRequest request)
     {
-        var reader = new EntryReader(request);
-        var (site, evenIfUp) = (reader.Text(Bounds.SiteNameLengthMax), reader.Byte() != 0);
-        if (!reader.IsWhole) return new(400);
+        var (site, evenIfUp) = request;
         var isHeard = !evenIfUp && context.Mesh.Sites.Any(known => known is { State: SiteState.Up, IsIdle: false } && known.Name == site);
         var refusal = !context.Mesh.Honours(from) ? $"{context.Site} does not accept removals by {from} (CHEOPS_ADMINS)"
             : isHeard ? $"{context.Site} still has a link to {site}"
             : "";
-        var removals = await RemoveHereAsync(site, _ => refusal);
-        var writer = new EntryWriter().List([.. removals], static (to, one) => to.Texts(one.Sites).Text(one.Reason));
-        return AgentResponse.Binary(writer.Written);
+        return (await RemoveHereAsync(site, _ => refusal)).ToArray();
     }
 
     private async Task<List<GroupRemoval>> RemoveHereAsync(string site, Func<ImmutableArray<string>, string> whyNot)

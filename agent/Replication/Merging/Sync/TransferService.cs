@@ -2,12 +2,9 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.Collections.Immutable;
 using System.Security.Cryptography;
-using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Merging.Records;
-using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -20,7 +17,7 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 /// <param name="receive">Takes a site's transfer for a set of sites, durably.</param>
 internal sealed class TransferService(
     ReplicationContext context, Func<string, ImmutableArray<string>, Transfer, Task<VersionVector>> receive)
-    : AgentService(LinkService, 2 * Bounds.MergePartSize)
+    : AgentServer(Endpoint, context.Mesh)
 {
     /// <summary>How long a call of a transfer, or a transfer between two calls, may make no progress.</summary>
     private const int MergeCallTimeMaxMs = 120_000;
@@ -32,11 +29,32 @@ internal sealed class TransferService(
     // The same, with a compressed transfer that has at most the size of a part.
     private const byte Packed = 2;
 
+    private static readonly AgentEndpoint Endpoint = new(LinkService, 2 * Bounds.MergePartSize)
+    {
+        Malformed = AgentResponse.Text(400, "the transfer is malformed, too large, or of a newer version"),
+    };
+
+    private static readonly AgentCall<Part, Receipt> SendPart = new(Endpoint, "/")
+    {
+        ServesAnyPath = true,
+        Request = new(EncodePart, static body => Codec.ReadWhole(body, ReadPart)),
+        Response = new(
+            static (writer, receipt) => receipt.Seen is { } seen ? writer.Put(seen) : writer,
+            static (ref reader) => new(reader.IsWhole ? null : FactFormat.ReadVector(ref reader))),
+        Right = static (caller, part) => GroupSites.Require(caller, part.Sites) ?? caller.RequireWriter(null),
+        Limits = new(Bounds.MergePartSize, MergeCallTimeMaxMs),
+    };
+
     // The transfers of which parts are still to come, by sender and group.
     private readonly Dictionary<string, Partial> _partial = new(StringComparer.Ordinal);
 
     // The site of each call under way: on a slow and busy line, one part takes many minutes.
     private readonly List<string> _calling = [];
+
+    private sealed record Part(byte Format, ImmutableArray<string> Sites, long Hash, int TotalSize, int Offset, ReadOnlyMemory<byte> Bytes);
+
+    // Seen is null while parts are still to come.
+    private sealed record Receipt(VersionVector? Seen);
 
     private sealed class Partial(long hash)
     {
@@ -47,9 +65,6 @@ internal sealed class TransferService(
         public long HeardAt { get; set; }
     }
 
-    public static AgentClient ClientOf(ReplicationContext context) =>
-        context.ClientOf(LinkService, new CallLimits(Bounds.MergePartSize, MergeCallTimeMaxMs));
-
     /// <exception cref="IOException">The site has not taken it.</exception>
     public static async Task<VersionVector> SendAsync(
         AgentClient client, string to, ImmutableArray<string> sites, ReadOnlyMemory<byte> bytes, bool isPacked = false)
@@ -59,15 +74,9 @@ internal sealed class TransferService(
         for (var at = 0; ; at += Bounds.MergePartSize)
         {
             var end = Math.Min(bytes.Length, at + Bounds.MergePartSize);
-            var part = new EntryWriter(256 + end - at).Byte(isPacked ? Packed : Version).Texts(sites).Number(hash)
-                .Small(bytes.Length).Small(at).Bytes(bytes.Span[at..end]);
-            var response = await client.PostAsync(to, "/", part.Written);
-            if (response.Status != 200) throw new IOException($"{to} responded with {response.Status}: {Excerpts.Of(response)}");
-            if (end < bytes.Length) continue;
-
-            var reader = new EntryReader(response.Body);
-            var seen = FactFormat.ReadVector(ref reader);
-            return reader.IsWhole ? seen : throw new IOException($"the response of {to} is malformed");
+            var part = new Part(isPacked ? Packed : Version, sites, hash, bytes.Length, at, bytes[at..end]);
+            var receipt = (await client.SendAsync(to, SendPart.With(part))).ValueOrThrow();
+            if (end == bytes.Length) return receipt.Seen ?? throw new IOException($"the response of {to} is malformed");
         }
     }
 
@@ -98,35 +107,35 @@ internal sealed class TransferService(
         }
     }
 
-    protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
+    /// <inheritdoc/>
+    protected override CallRoute[] Routes() => [SendPart.HandledBy(HandlePartAsync)];
+
+    /// <inheritdoc/>
+    protected override AgentResponse? ResponseTo(Exception error, CallingSite caller) =>
+        error is IOException ? AgentResponse.Text(503, error.Message) : null;
+
+    private static ReadOnlyMemory<byte> EncodePart(Part part) => new EntryWriter(256 + part.Bytes.Length)
+        .Byte(part.Format).Texts(part.Sites).Number(part.Hash).Small(part.TotalSize).Small(part.Offset).Bytes(part.Bytes.Span).Written;
+
+    private static Part? ReadPart(ref EntryReader reader) => reader.Byte() is var format and (Version or Packed)
+        ? new(
+            format, GroupSites.Read(ref reader), reader.Number(), reader.Count(Bounds.MergeMessageSizeMax), reader.Small(),
+            reader.Bytes(Bounds.MergePartSize))
+        : null;
+
+    private async Task<CallReply<Receipt>> HandlePartAsync(string site, Part part)
     {
-        var reader = new EntryReader(request.Body ?? default);
-        var (version, sites, hash) = (reader.Byte(), StoreFrames.ReadSites(ref reader), reader.Number());
-        var (size, at, bytes) = (reader.Count(Bounds.MergeMessageSizeMax), reader.Small(), reader.Bytes(Bounds.MergePartSize));
-        if (!reader.IsWhole || version is not (Version or Packed) || !sites.SequenceEqual(sites.Distinct().Order(StringComparer.Ordinal)))
-            return AgentResponse.Text(400, "the transfer is malformed, too large, or of a newer version");
-        if (!sites.Contains(request.Site) || !sites.Contains(context.Site))
-            return AgentResponse.Text(403, "the group belongs to other sites");
-        if (context.Mesh.WhyNotWriter(null, request.Site, [context.Site]) is { } barred) return AgentResponse.Text(403, barred);
-
-        if (bytes.Length < size)
+        var bytes = part.Bytes;
+        if (bytes.Length < part.TotalSize)
         {
-            if (Collect($"{request.Site} {string.Join(' ', sites)}", hash, at, size, bytes.Span) is not { } partial)
+            if (Collect($"{site} {string.Join(' ', part.Sites)}", part.Hash, part.Offset, part.TotalSize, bytes.Span) is not { } partial)
                 return AgentResponse.Text(409, "an earlier part of the transfer is lost");
-            if ((bytes = partial.Bytes.WrittenMemory).Length < size) return AgentResponse.Binary(default);
+            if ((bytes = partial.Bytes.WrittenMemory).Length < part.TotalSize) return new Receipt(Seen: null);
         }
 
-        if (version == Packed) bytes = Packing.Unpack(bytes.Span, Bounds.MergePartSize) ?? default;
+        if (part.Format == Packed) bytes = Packing.Unpack(bytes.Span, Bounds.MergePartSize) ?? default;
         if (Transfer.Decode(bytes) is not { } transfer) return AgentResponse.Text(400, "the transfer is malformed");
-
-        try
-        {
-            return AgentResponse.Binary(new EntryWriter().Put(await receive(request.Site, sites, transfer)).Written);
-        }
-        catch (IOException e)
-        {
-            return AgentResponse.Text(503, e.Message);
-        }
+        return new Receipt(await receive(site, part.Sites, transfer));
     }
 
     private Partial? Collect(string name, long hash, int at, int size, ReadOnlySpan<byte> bytes)
