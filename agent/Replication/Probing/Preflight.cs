@@ -11,7 +11,6 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 

@@ -130,7 +130,7 @@ public sealed class CallRefusalTests : RecordedSites
         var type = response.Field("Content-Type");
         var shown = service == "cheops.ping" ? $"{response.Content.Length} bytes"
             : type == "text/plain" ? string.Concat(response.Content.Select(static c => c == '\n' ? ',' : c < ' ' ? '.' : c))
-            : string.Join(' ', Encoding.Latin1.GetBytes(response.Content).Chunk(8).Select(Convert.ToHexStringLower));
+            : string.Join(' ', Encoding.Latin1.GetBytes(response.Content).Chunk(4).Select(Convert.ToHexStringLower));
         return $"{title}: {response.FirstLine.Split(' ')[1]} {type} {shown}";
     }
 
