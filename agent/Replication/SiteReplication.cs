@@ -98,7 +98,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids, instance.Tenants, instance.FreeNames);
         var preflight = new Preflight(
-            context, groups, dryRuns, names, instance.References, instance.Variables, instance.Client, instance.StandIns, variants);
+            context, groups, dryRuns, names, instance.References, instance.Variables, instance.StandIns, variants);
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
@@ -241,7 +241,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
             new SiteReporter(context, groups, versions), context.RefusedUsers, .. Checking.Services, restoreCalls,
-            Fleets.Service, Checking.Repairs.ServiceWith((key, recreates) => api.RepairForOtherAsync(key, recreates, new(parts.Time))),
+            Fleets.Service, new RepairService(context, Index, Checking.Held, api),
         ];
 
         // Writes come last, because 'deep' brings needs along by the commands' means.

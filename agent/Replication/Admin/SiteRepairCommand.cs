@@ -147,7 +147,7 @@ internal sealed class SiteRepairCommand(
         if (!groups.Require(record).Sites.Contains(site))
             throw new CommandException(
                 422, $"{site} is not a site of {record.Key}. To give it a replica, run {record.Key.Advice("add-site", site)}");
-        return new(record.Key, context.Site, 0);
+        return new(record.Key, Rank: 0, context.Site);
     }
 
     private async Task RequireUpAsync(string site)

@@ -137,7 +137,7 @@ internal sealed class ReplicaJudge(
     {
         var concerned = all.Where(one => one.Site != _site
             && (one.Has(ObservationMarks.HasFinding) ? finding is null || finding != earlier : finding?.IsWrong(one.Site) == true));
-        await Task.WhenAll(concerned.Select(one => calls.TellAsync(one.Site, key)));
+        await Task.WhenAll(concerned.Select(one => calls.JudgeAsync(one.Site, key)));
     }
 
     private async Task<(SiteObservation[] All, Judgement Judgement)> CompareAsync(ISiteGroup group, Observation own)
@@ -150,7 +150,7 @@ internal sealed class ReplicaJudge(
         }
 
         var all = await Task.WhenAll(group.Sites.Select(async site =>
-            site == _site ? observer.Describe(own, verdictKey) : AsSeenHere(await calls.AskAsync(site, key, verdictKey), group, key)));
+            site == _site ? observer.Describe(own, verdictKey) : AsSeenHere(await calls.ObserveAsync(site, key, verdictKey), group, key)));
         all = WithoutHiding(all);
         return (all, JudgeBesideChanges(group, own, all) ?? await JudgeAtRestAsync(group, own, all));
     }

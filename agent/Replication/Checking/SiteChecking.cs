@@ -28,7 +28,8 @@ internal sealed class SiteChecking
         LeftOut = new(context, parts.Groups, parts.Index);
         Reports = new(context, parts.Groups, parts.Index.Notes, LeftOut);
         GivenUp = new(context, parts.Groups, parts.Index, parts.Comparison);
-        Repairs = new(context, parts.Groups, parts.Index, new(parts, GivenUp));
+        Held = new(context, parts.Groups, parts.Index, new(parts, GivenUp));
+        Repairs = new(context, Held);
         Automatic = new(parts, Repairs);
         Reconciler = new(parts, [Automatic, GivenUp, .. parts.RefusalSteps]);
         Sweep = new(context, parts.Groups, parts.Index, Reconciler, parts.Recent, parts.DriftOf) { HadReplicants = parts.Index.Any };
@@ -47,6 +48,8 @@ internal sealed class SiteChecking
     public HealthReports Reports { get; }
 
     public GivenUpChanges GivenUp { get; }
+
+    public HeldRepairs Held { get; }
 
     public RepairCalls Repairs { get; }
 
