@@ -2,7 +2,6 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Needs;
-using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Translation.Changes;
 

@@ -7,7 +7,6 @@ using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Globalization;
-using Cheops.Agent.Profiles.Observed;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

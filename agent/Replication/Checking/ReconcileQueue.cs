@@ -1,4 +1,3 @@
-using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 

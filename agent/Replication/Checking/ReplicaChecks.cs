@@ -3,7 +3,6 @@ using System.Collections.Immutable;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Support;

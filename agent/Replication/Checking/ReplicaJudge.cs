@@ -170,7 +170,8 @@ internal sealed class ReplicaJudge(
 
     private async Task<Judgement> JudgeAtRestAsync(ISiteGroup group, Observation own, SiteObservation[] all)
     {
-        var key = own.Record.Key;        var comparable = Array.FindAll(all, static one => one.IsComparable);
+        var key = own.Record.Key;
+        var comparable = Array.FindAll(all, static one => one.IsComparable);
         var verdict = comparable.Length > 1 ? new Verdict(comparable) : null;
         var finding = verdict is null ? null : verdict.Finding ?? await CompareDataAsync(own, comparable);
         return new(finding)

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;

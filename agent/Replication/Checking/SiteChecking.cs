@@ -1,11 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Replication.Baselines;
-using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Replication.Reconciliation;
-using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;

@@ -13,10 +13,12 @@ internal sealed record VerdictRequest(ReplicantKey Key, byte[] VerdictKey, strin
 /// <summary>The calls by which the sites of a replicant come to a verdict. <see cref="VerdictService"/> serves them.</summary>
 internal sealed class VerdictCalls(ReplicationContext context, LocalObserver observer)
 {
+    public const string LinkService = "cheops.verdicts";
+
     /// <summary>Most fields whose values are shown.</summary>
     public const int ValuesMax = 16;
 
-    public static readonly AgentEndpoint Endpoint = new("cheops.verdicts", Bounds.GroupEntrySizeMax) { UnknownPath = new(400) };
+    public static readonly AgentEndpoint Endpoint = new(LinkService, Bounds.GroupEntrySizeMax) { UnknownPath = new(400) };
 
     public static readonly AgentCall<VerdictRequest, SiteObservation> Observe = Declare<SiteObservation>(
         "/look",

@@ -11,7 +11,6 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Spread.Responding;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;

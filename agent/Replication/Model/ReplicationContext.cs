@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Applications;
-using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;

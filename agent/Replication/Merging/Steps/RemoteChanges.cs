@@ -1,7 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;

@@ -1,5 +1,4 @@
 using Cheops.Agent.Replication.Checking;
-using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto.Operations;
 
