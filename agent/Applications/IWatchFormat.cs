@@ -34,6 +34,9 @@ public interface IWatchFormat
 
     // ---- watches ----------------------------------------------------------------------------------------------------------
 
+    /// <summary>Null where the application has no watches of metadata alone.</summary>
+    IMetadataWatch? Metadata => null;
+
     /// <summary>Reads the options of a watch from its query parameters, each as it was written.</summary>
     WatchOptions ReadOptions(IEnumerable<string> parameters);
 

@@ -73,6 +73,7 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
     {
         var round = checks.RoundEndedAt == default ? "so far" : $"in the round that ended {screen.AgeOf(checks.RoundEndedAt)} ago";
         _text.Line().Line($"{Screen.Count((int)checks.Checked, "replica")} checked {round}");
+        if (checks.RoundSeconds > 0) _text.Line($"A round takes about {Age.OfSeconds(checks.RoundSeconds)}");
         if (checks.Unchecked > 0) _text.Line($"{Number(checks.Unchecked)} unchecked: {Text(checks.Advice)}", Style.Warning);
     }
 

@@ -57,6 +57,7 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
     {
         Checked = Math.Max(0, sweep.Swept - sweep.Unchecked),
         RoundEndedAt = sweep.RoundEndedAt ?? default,
+        RoundSeconds = (long)sweep.RoundTime.TotalSeconds,
         Unchecked = sweep.Unchecked,
         Advice = sweep.Unchecked == 0 ? null
             : sweep.NeedingCredential > 0 ? $"set {Variables.ServiceCredential}"

@@ -127,6 +127,9 @@ internal sealed record SweepVitals
     /// <summary>When the last whole round has ended, of the service where that is longest ago; null during a first round.</summary>
     public DateTimeOffset? RoundEndedAt { get; init; }
 
+    /// <summary>Within how long each replica is checked: by a watch, a list or its single read. Zero when none is known yet.</summary>
+    public TimeSpan RoundTime { get; init; }
+
     /// <summary>The replicas that could not be read.</summary>
     public int Unchecked { get; init; }
 

@@ -26,6 +26,7 @@ using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Replication.Strong;
+using Cheops.Agent.Replication.Triggers;
 using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
@@ -156,6 +157,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var looks = new ReplicaLooks(context, groups, Index, viewer, activity, probe, BroadWrites);
         Checking = new SiteChecking(context, groups, Index, instance, looks, checks, changes, outcomes, creates, reach, parts.DriftOf);
         Checking.Mender.HasOwnValues = restoreCalls.HasOwnValuesAsync;
+        var triggers = new DriftTriggers(context, Index, instance, viewer, parts.DriftOf);
 
         // Operators and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);
@@ -195,7 +197,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         Vitals = new VitalsReader(
-            context, groups, administration, Index, new(context, groups, Index, Checking), conflicts,
+            context, groups, administration, Index, new(context, groups, Index, Checking, triggers), conflicts,
             () => Merging.ConflictCount + Fleets.Site.All.Sum(static fleet => fleet.LostWrites.All.Length), () => AtRisk.Count);
         var gone = new GoneReplicants(groups, Index, checks);
         var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);
@@ -282,6 +284,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             new IdentityRenewal(context, groups, Index, instance, probe).Tick,
             BroadWrites.Tick,
+            triggers.Tick,
             Checking.Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
             reporter.Tick,

@@ -207,7 +207,7 @@ internal static class SiteDescriptions
                 - `repair`: the site also repairs a replica that has been wrong for 30 s. After three repairs of one replica in a day, it
                   only alerts. If the check cannot tell which site is wrong, nothing is repaired, since a client may have deleted the
                   resource. Nor is a replica that a client's write may have changed, such as a change by a filter.
-                - `off`: the site does not scan its replicas. Replicated changes are still checked.
+                - `off`: the site does not scan, list or watch its replicas. Replicated changes are still checked.
 
                 The variable applies only to the site that sets it.
                 """u8),

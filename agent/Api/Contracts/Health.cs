@@ -61,6 +61,10 @@ internal sealed class ChecksInfo
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public DateTimeOffset RoundEndedAt { get; set; }
 
+    /// <summary>About how long it takes until each replica is checked, by a watch, a list or a read. Left out while unknown.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long RoundSeconds { get; set; }
+
     public long Unchecked { get; set; }
 
     /// <summary>Why replicas are unchecked, or what to do about it.</summary>

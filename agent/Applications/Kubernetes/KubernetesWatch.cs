@@ -26,6 +26,9 @@ internal sealed class KubernetesWatch : IWatchFormat
     public ImmutableArray<string> VersionField => ObjectMeta.ResourceVersion.Segments;
 
     /// <inheritdoc/>
+    public IMetadataWatch Metadata { get; } = new KubernetesMetadata();
+
+    /// <inheritdoc/>
     public RequestedVersion VersionIn(IEnumerable<(string Name, string Value)> parameters)
     {
         var (version, isExact) = ("", false);

@@ -42,7 +42,8 @@ internal static class ProtobufOwners
         return added.WrittenCount == 0 ? null : ProtobufEdit.WithMetadata(body, 0, added.WrittenSpan);
     }
 
-    private static ReadOnlySpan<byte> MetadataOf(ReadOnlySpan<byte> body) => KubernetesObject.Read(body) is null
+    /// <summary>The message of an object's metadata; empty when the body is no object.</summary>
+    public static ReadOnlySpan<byte> MetadataOf(ReadOnlySpan<byte> body) => KubernetesObject.Read(body) is null
         ? default
         : ProtobufEdit.Content(
             ProtobufEdit.Content(body[KubernetesObject.Magic.Length..], KubernetesObject.UnknownRaw), KubernetesObject.ObjectMetadata);

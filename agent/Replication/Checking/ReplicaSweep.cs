@@ -80,6 +80,10 @@ internal sealed class ReplicaSweep
         _queue = context.NewQueue<string>(RunAsync, Backoff.Constant(Bounds.SamplePauseMs), isConcurrent: true);
         _overdue = context.NewQueue<ReplicantKey>(LookOutOfTurnAsync, Backoff.Constant(Bounds.SamplePauseMs));
         context.Events.Subscribe<RequestOverdue>(overdue => _overdue.Add(overdue.Key));
+        context.Events.Subscribe<ReplicaChangeSeen>(seen =>
+        {
+            if (_overdue.Keys().Length < SweepRound.WindowMax) _overdue.Add(seen.Key);
+        });
         judge.Found += (key, finding) =>
         {
             if (!_services.TryGetValue(key.Service, out var service) || service.IsFast) return;

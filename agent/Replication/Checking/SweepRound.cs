@@ -17,6 +17,8 @@ internal sealed class SweepRound(string service, SweepOrder order, TimeProvider 
     private long _scannedAt;
     private int _keptMs;
 
+    public string Service => service;
+
     /// <summary>The replicants that the last whole round has had; null before the first.</summary>
     public int? LastCount { get; private set; }
 

@@ -54,7 +54,7 @@ internal sealed class ReplicantStore(
     public PathHints Hints { get; } = new(site, profiles, isComplete: table.Count == 0);
 
     /// <summary>Told of each record that is stored, under the <see cref="Gate"/>.</summary>
-    public Action<ReplicantRecord>? Writing { get; set; }
+    public event Action<ReplicantRecord>? Writing;
 
     /// <summary>Held while records change. Groups apply their entries concurrently, and a moving replicant is in two of them.</summary>
     public Lock Gate { get; } = new();

@@ -29,6 +29,9 @@ internal sealed record ReplicaSuspected(ReplicantKey Key) : ReplicationEvent;
 /// <summary>This site's service may have executed a change of a replica long after its response was lost.</summary>
 internal sealed record RequestOverdue(ReplicantKey Key) : ReplicationEvent;
 
+/// <summary>A watch or a list suggests that this site's replica has changed past the agent. Only a read can tell.</summary>
+internal sealed record ReplicaChangeSeen(ReplicantKey Key) : ReplicationEvent;
+
 /// <summary>An event that a person should know of. Each kind has a line in the log, which withholds its quotes.</summary>
 /// <remarks>The name of the type is the line's <c>event</c>, and public.</remarks>
 internal abstract record Notice : ReplicationEvent;

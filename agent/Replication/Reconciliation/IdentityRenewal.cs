@@ -38,7 +38,7 @@ internal sealed class IdentityRenewal
         _due = context.NewQueue<ReplicantKey>(RenewAsync, Pauses);
         var kinds = context.Profiles.ServiceNames.Add("*").SelectMany(service => context.Profiles.For(service).Resources.Values);
         _isScanned = !kinds.Any(IdentityDigests.MayApply);
-        if (!_isScanned) index.Store.Writing = Note;
+        if (!_isScanned) index.Store.Writing += Note;
     }
 
     private string Site => _context.Site;

@@ -3,12 +3,14 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Triggers;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Status;
 
 /// <summary>Puts this site's findings and other sites' reports together, for the status. It asks no service and no other site.</summary>
-internal sealed class FindingsReader(ReplicationContext context, GroupRegistry groups, ResourceIndex index, SiteChecking checking)
+internal sealed class FindingsReader(
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, SiteChecking checking, DriftTriggers triggers)
 {
     /// <summary>Most findings that the metrics name.</summary>
     private const int NamedMax = 100;
@@ -65,6 +67,8 @@ internal sealed class FindingsReader(ReplicationContext context, GroupRegistry g
             RoundEndedAt = rounds.Count > 0 && rounds.TrueForAll(static round => round.LastCount is not null)
                 ? rounds.Min(static round => round.EndedAt)
                 : null,
+            RoundTime = rounds.Select(round => triggers.RoundOf(round.Service, round.LastCount ?? round.Count, ReplicaSweep.BatchSize))
+                .DefaultIfEmpty().Max(),
             Unchecked = tally.Unchecked,
             NeedingCredential = tally.NeedingCredential,
         };

@@ -47,7 +47,7 @@ public sealed class ArchitectureTests
         "Replication/Execution",
         "Replication/Documents", "Replication/Watching", "Replication/Probing", "Replication/Handovers",
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
-        "Replication/Reconciliation", "Replication/Checking", "Replication/Needs",
+        "Replication/Reconciliation", "Replication/Triggers", "Replication/Checking", "Replication/Needs",
         "Replication/Writes/Context", "Replication/Writes/Verbatim", "Replication/Writes/Sites", "Replication/Writes/Route",
         "Replication/Writes/Capture", "Replication/Writes/Place", "Replication/Writes/Screen", "Replication/Writes/Content",
         "Replication/Writes/Enter",

@@ -76,6 +76,26 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
             : SendAsync(onBehalfOf, target, options, receive, transfer, cancellation);
     }
 
+    /// <summary>Streams a list or a watch in a media type. A failure is reported in the reply, not thrown.</summary>
+    public Task<ServiceReply> StreamAsync(
+        DecodedOperation onBehalfOf,
+        string target,
+        string mediaType,
+        bool isWatch,
+        Func<ReadOnlyMemory<byte>, ValueTask> receive,
+        CancellationToken cancellation)
+    {
+        target = WithLocalParents(onBehalfOf.Replicant, target);
+        var accept = Encoding.ASCII.GetBytes($"Accept: {mediaType}\r\n");
+        return client.SendAsync(
+            onBehalfOf,
+            mayFallBack: true,
+            caller => Task.FromResult((
+                InstanceRequest.For(onBehalfOf, caller, "GET", target, accept) with { IsWatch = isWatch }, (IAsyncDisposable?)null)),
+            cancellation,
+            receive);
+    }
+
     // A wrapper can be taken off only a whole response.
     private async Task<ServiceReply> GetViewedAsync(
         DecodedOperation onBehalfOf,

@@ -59,6 +59,9 @@ internal sealed record InstanceRequest(string Service, string Method, ReadOnlyMe
     /// <summary>Whether the service only says what it would do.</summary>
     public bool IsDryRun { get; init; }
 
+    /// <summary>Whether it only waits for events, so that no call of the service is made for it.</summary>
+    public bool IsWatch { get; init; }
+
     /// <summary>Whether <see cref="BufferedResponse.IsOutline"/> will do for a response that is too large for memory.</summary>
     public bool TakesOutline { get; init; }
 

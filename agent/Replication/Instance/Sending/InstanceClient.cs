@@ -49,6 +49,8 @@ internal sealed class InstanceClient(
 
     public RequestsInFlight InFlight { get; } = new(context);
 
+    public OwnWrites OwnWrites { get; } = new(context.Time);
+
     /// <summary>Why this site executes nothing for an operation, by <c>CHEOPS_ALLOW</c>; null when it does.</summary>
     public string? WhyNotAllowed(DecodedOperation operation) => !context.Mesh.Policy.Narrows ? null : context.Mesh.WhyNot(
         Access.Write, operation.Replicant.Service, Via.To(OperationHeaders.ViaOf(operation), operation.Origin), context.Site);
@@ -270,11 +272,12 @@ internal sealed class InstanceClient(
 
     // The agent's own reads say nothing of how the service bears changes.
     private async ValueTask<ServiceReply> ExchangeAsync(
-        Operation operation, InstanceRequest request, Func<ReadOnlyMemory<byte>, ValueTask>? receive, CancellationToken cancellation)
+        DecodedOperation operation, InstanceRequest request, Func<ReadOnlyMemory<byte>, ValueTask>? receive, CancellationToken cancellation)
     {
         var failures = operation.Method == "GET" ? null : limiters.Of(request.Service).Failures;
         ServiceReply? reply = null;
         if (operation.BodyHash.IsEmpty) failures?.NoteSent(operation.Id);
+        var write = OwnWrites.Begin(operation, request);
         try
         {
             reply = await (receive is null ? service.SendAsync(request, cancellation) : service.ReadAsync(request, receive, cancellation));
@@ -282,6 +285,7 @@ internal sealed class InstanceClient(
         }
         finally
         {
+            write?.End(reply);
             failures?.NoteEnded(operation.Id, reply, isWrite: request is { Method: not ("GET" or "HEAD"), IsDryRun: false });
         }
     }

@@ -35,7 +35,7 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
     public Visit Enter(DecodedOperation operation, TraceParent trace, ref InstanceRequest request) =>
         Adopt(operation, trace, ref request) is { } workflow
             ? new Visit(this, operation, request, workflow, table.Visit(workflow, request.Service))
-            : new Visit(this, operation, request, null, table.Visit(request.Service));
+            : new Visit(this, operation, request, null, request.IsWatch ? default : table.Visit(request.Service));
 
     private Workflow? Adopt(DecodedOperation operation, TraceParent trace, ref InstanceRequest request)
     {
