@@ -21,6 +21,6 @@ public sealed class FleetTriggerTests : SimulatedChain
         At(Shop).Things.Values.Last()["price"] = 9;
         await Sites.PassAsync(Bounds.SamplePauseMs + 2_000);
         Assert.Equal(1, triggers);
-        await UntilFleetAsync(Office, "the shop differs", static fleet => fleet.Waves!.Any(wave => wave.Differing > 0));
+        await UntilFleetAsync(Office, "the shop differs", static fleet => fleet.Waves!.Any(wave => wave.Differs > 0));
     }
 }
