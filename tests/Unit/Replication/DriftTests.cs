@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Settings;
 using Cheops.Proto;
 using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
@@ -159,9 +160,10 @@ public sealed class DriftTests : TwoClusters
         Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
     }
 
-    // Each request waits for its response, or for null, which lets the cluster respond.
+    // Each request waits for its response, or for null, which lets the cluster respond. A watch's requests would be counted too.
     private ConcurrentQueue<TaskCompletionSource<string?>> HoldReadsAtSite2()
     {
+        Sites["Site2"].Drift = DriftMode.Off;
         var held = new ConcurrentQueue<TaskCompletionSource<string?>>();
         Sites["Site2"].Services["kube"] = async asked =>
         {

@@ -204,9 +204,12 @@ public sealed class ForeignUserTests : GuardedSites
         Set("Site2", "FOREIGN_USERS=prefixed");
         await KubeAsync("Site1", "admin", "PATCH", Web, Merge, Change);
         await Sites.PassAsync(400_000);
-        var early = Got("Site2").Length;
+        var early = Requests();
         await Sites.PassAsync(400_000);
-        Assert.InRange(Got("Site2").Length - early, 1, early / 2);
+        Assert.InRange(Requests() - early, 1, early / 2);
+
+        // The agent's watch is renewed at a steady pace, and is no retry.
+        int Requests() => Got("Site2").Count(asked => !asked.FirstLine.Contains("?watch=", StringComparison.Ordinal));
     }
 
     // Site2 writes into the group's log what no agent would.

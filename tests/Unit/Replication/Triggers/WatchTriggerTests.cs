@@ -115,7 +115,7 @@ public sealed class WatchTriggerTests : TwoClusters
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_was_changed_while_the_server_was_away_is_read_and_nothing_else(bool expires)
+    public async Task What_was_changed_while_the_server_was_away_triggers_and_nothing_else(bool expires)
     {
         await CreateAsync(["web", "db", "cache"]);
         var service = Sites["Site2"].Services["kube"];
@@ -126,8 +126,11 @@ public sealed class WatchTriggerTests : TwoClusters
         if (expires) Cluster.Compact();
         Sites["Site2"].Services["kube"] = service;
 
+        // The first finding has the sweep read all replicas, so the triggers are counted here.
+        var triggers = new List<string>();
+        Sites["Site2"].ProtocolParts!.Context.Events.Subscribe<ReplicaChangeSeen>(seen => triggers.Add(seen.Key.MetaId));
         await Sites.PassAsync(30_000);
-        Assert.Equal(["db", "web"], Reads.Split(' ').Distinct().Order(StringComparer.Ordinal));
+        Assert.Equal(["db", "web"], triggers.Order(StringComparer.Ordinal));
         Assert.Single(Lists);
     }
 
