@@ -59,6 +59,7 @@ internal sealed class Reconciler
             Compare(refused.Operation.Key);
             Hasten(ReconcileStep.AwaitDependencies, refused.Operation.Key);
         });
+        _context.Events.Subscribe<ReplicaChangeSeen>(seen => Observe(seen.Key));
         _context.Events.Subscribe<RequestOverdue>(overdue =>
         {
             if (parts.DriftOf(overdue.Key.Service) != DriftMode.Off) Observe(overdue.Key);
@@ -85,24 +86,28 @@ internal sealed class Reconciler
     }
 
     /// <summary>Observes a replica now, and queues what that calls for.</summary>
-    /// <returns>False when the replica counts neither as checked nor as unchecked. One with an open operation is checked by that.</returns>
-    public async Task<bool> ObserveAsync(ReplicantKey key, SweepTurn turn)
+    /// <returns>
+    /// <see cref="WorkResult.Poll"/> when an operation is under way, which checks the replica too. <see cref="WorkResult.Retry"/> when the
+    /// service does not respond, so that the replica counts neither as checked nor as unchecked.
+    /// </returns>
+    public async Task<WorkResult> ObserveAsync(ReplicantKey key, SweepTurn turn)
     {
         if (_index.Find(key) is { Operator: Operation.OfFleet } ofFleet)
         {
             _editions.Notice(ofFleet, await _observer.IsSuspectInFleetAsync(ofFleet));
-            return true;
+            return WorkResult.Done;
         }
 
-        if (await _observer.ObserveAsync(key, isForVerdict: false) is not { State: not ObservedState.Busy } observed) return true;
-        if (observed.State == ObservedState.Unknown) return observed.Note.Has(NoteMarks.Unchecked);
+        if (await _observer.ObserveAsync(key, isForVerdict: false) is not { } observed) return WorkResult.Done;
+        if (observed.State == ObservedState.Busy) return WorkResult.Poll;
+        if (observed.State == ObservedState.Unknown) return observed.Note.Has(NoteMarks.Unchecked) ? WorkResult.Done : WorkResult.Retry;
 
         if (observed.Note.Finding is not null) _index.Notes.Recall(observed.Record);
         if (ReconcileRules.PauseBeforeComparison(FactsOf(observed, turn)) is { } pauseMs) Compare(key, pauseMs);
 
         // Another site may show that the 404 hides nothing. That is asked once, since the answer may be no.
         if (turn.IsFast && observed is { State: ObservedState.Unreadable, IsAnonymous: true, Note.HasBaseline: false }) Compare(key);
-        return true;
+        return WorkResult.Done;
     }
 
     // The verdict that may end a finding need not wait. Changes that follow each other must not keep a replicant from being compared.
@@ -157,7 +162,8 @@ internal sealed class Reconciler
 
     private async Task<WorkResult> CheckAsync(QueuedStep due)
     {
-        if (due.Step == ReconcileStep.Observe) return await ObserveAsync(due.Key, SweepTurn.None) ? WorkResult.Done : WorkResult.Retry;
+        if (due.Step == ReconcileStep.Observe)
+            return await ObserveAsync(due.Key, SweepTurn.None) == WorkResult.Done ? WorkResult.Done : WorkResult.Retry;
         return await _judge.JudgeBetweenChangesAsync(due.Key) is { IsPostponed: true } or { MayEndSoon: true }
             ? WorkResult.Retry
             : WorkResult.Done;

@@ -191,6 +191,10 @@ internal sealed class ReplicaSweep
         return observed;
     }
 
-    private Task<bool> ObserveAsync(ReplicantKey key, bool isSample, bool isHourly) => _reconciler.ObserveAsync(
-        key, new() { IsSample = isSample, IsHourly = isHourly, IsFast = _services[key.Service].IsFast, Returned = _returned });
+    // False when the replica does not count for the round.
+    private async Task<bool> ObserveAsync(ReplicantKey key, bool isSample, bool isHourly)
+    {
+        var turn = new SweepTurn { IsSample = isSample, IsHourly = isHourly, IsFast = _services[key.Service].IsFast, Returned = _returned };
+        return await _reconciler.ObserveAsync(key, turn) != WorkResult.Retry;
+    }
 }
