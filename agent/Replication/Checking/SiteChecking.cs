@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;

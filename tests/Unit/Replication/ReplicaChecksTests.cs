@@ -3,7 +3,6 @@ using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Merging.Records;
-using Cheops.Proto.Http;
 using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;

@@ -1,7 +1,6 @@
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 
