@@ -45,6 +45,7 @@ internal static class MeshCommands
         Summary = "renew the certificates of the links with invited sites now",
         Details = """
             Certificates are valid for 90 days, and the agent renews them by itself after 45. Links stay up.
+            The exit code is 1 if no site gives a new certificate, or if a wrong clock makes the new one old.
 
             Use --new-key after a key has leaked. It shuts out everyone who has the old keys, and withdraws this
             site's open invitations. Another site must be up, and links drop for about a second. If they do not
@@ -73,6 +74,8 @@ internal static class MeshCommands
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
         var response = reply.Read<RenewResponse>();
         var missing = string.Join(", ", response.Missing);
+        if (response is { Renewed: [], Missing: [var first, ..] })
+            return invocation.Fail(ExitCode.Failed, $"no new certificate has come from {missing}. 'cheops ping {first}' shows why");
         await invocation.Out.WriteLineAsync(
             !isKey ? "the certificates were renewed"
             : response.KeepsLinkKeys ? "the links keep their keys. If CHEOPS_MESH_KEY has leaked, replace it and the CA"

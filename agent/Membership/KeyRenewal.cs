@@ -21,16 +21,16 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
     private readonly RenewalTurn _turn = new(parts.Time);
 
     /// <summary>Renews the certificates that this site shows, and those with which it dials others. Links stay up.</summary>
-    /// <returns>The sites that gave none now.</returns>
-    /// <exception cref="JoinException">There is nothing to renew.</exception>
-    public async Task<string[]> RenewAsync()
+    /// <returns>The sites that gave some now, and those that gave none.</returns>
+    /// <exception cref="JoinException">There is nothing to renew, or a clock is wrong.</exception>
+    public async Task<(string[] Renewed, string[] Missing)> RenewAsync()
     {
         var state = Linked();
-        var missing = await talk.RenewAllAsync(state);
+        var sites = await talk.RenewAllAsync(state);
         links.ShowAnew();
         await links.StepAsync();
-        parts.Tell("the certificates of the links were renewed");
-        return missing;
+        if (sites is not ([], [_, ..])) parts.Tell("the certificates of the links were renewed");
+        return sites;
     }
 
     /// <summary>

@@ -225,12 +225,26 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     }
 
     /// <summary>Gets all certificates anew.</summary>
-    /// <returns>The sites that gave none.</returns>
-    public async Task<string[]> RenewAllAsync(MemberState state)
+    /// <returns>The sites that gave some, and those that gave none.</returns>
+    /// <exception cref="JoinException">A new one is old already by the clock here, so no renewal helps.</exception>
+    public async Task<(string[] Renewed, string[] Missing)> RenewAllAsync(MemberState state)
     {
         var others = Needed(state).ToArray();
         var given = await Task.WhenAll(others.Select(other => RenewAsync(state, other)));
-        return [.. others.Where((_, at) => !given[at]).Select(other => other.Site).Order(StringComparer.Ordinal)];
+        var (renewed, now) = (kept.State ?? state, parts.Time.GetUtcNow());
+        if (others.Where((other, at) => given[at] && renewed.Certificates.ContainsKey(other.Key) && IsDue(renewed, other, now))
+            .FirstOrDefault() is { } issuer)
+        {
+            throw new JoinException(
+                $"the new certificate from {issuer.Site} is old already by the clock here, so one of the two clocks is wrong. "
+                + "Set that clock: see 'cheops status'",
+                isFinal: false);
+        }
+
+        return (Sites(hasGiven: true), Sites(hasGiven: false));
+
+        string[] Sites(bool hasGiven) =>
+            [.. others.Where((_, at) => given[at] == hasGiven).Select(other => other.Site).Order(StringComparer.Ordinal)];
     }
 
     private static bool IsDue(MemberState state, SiteEntry other, DateTimeOffset now)

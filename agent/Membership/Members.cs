@@ -222,7 +222,7 @@ internal sealed class Members : IAsyncDisposable
     public Task<string[]> LeaveAsync(bool evenIfAlone) => _departures.LeaveAsync(LeaveGroups, evenIfAlone);
 
     /// <inheritdoc cref="KeyRenewal.RenewAsync"/>
-    public Task<string[]> RenewAsync() => Renewal.RenewAsync();
+    public Task<(string[] Renewed, string[] Missing)> RenewAsync() => Renewal.RenewAsync();
 
     /// <inheritdoc cref="KeyRenewal.RenewKeyAsync"/>
     public Task<string[]> RenewKeyAsync(ISealingRenewal? sealing = null) => Renewal.RenewKeyAsync(sealing);

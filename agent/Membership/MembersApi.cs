@@ -218,7 +218,8 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
         var sealing = key ? Sealing() : null;
         var response = new RenewResponse { Site = site, KeepsLinkKeys = sealing is not null && !members.HasOthers };
         if (response.KeepsLinkKeys) sealing!.Begin();
-        else response.Missing = key ? await members.RenewKeyAsync(sealing) : await members.RenewAsync();
+        else if (key) response.Missing = await members.RenewKeyAsync(sealing);
+        else (response.Renewed, response.Missing) = await members.RenewAsync();
         if (sealing is not null) await sealing.FinishAsync(response);
         return ApiAnswer.Json(200, response);
     }

@@ -100,6 +100,9 @@ internal sealed class RenewResponse : ApiBody
     [JsonRequired]
     public string[] Missing { get; set; } = [];
 
+    /// <summary>The sites that have given a new certificate. Left out with new keys.</summary>
+    public string[]? Renewed { get; set; }
+
     /// <summary>Whether the keys of the links have stayed, since no site is linked by invitation.</summary>
     public bool KeepsLinkKeys { get; set; }
 

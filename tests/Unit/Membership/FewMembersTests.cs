@@ -283,6 +283,19 @@ public sealed class FewMembersTests
     }
 
     [Fact]
+    public async Task A_renewal_fails_where_a_wrong_clock_makes_the_new_certificate_old()
+    {
+        await using var sites = new FewMembers("Site1", "Site2");
+        await sites.StartAsync();
+        await sites.PassAsync(TimeSpan.FromSeconds(5));
+        Assert.Equal(["Site1"], (await sites["Site2"].RenewAsync()).Renewed);
+
+        sites.Of("Site2").Time.AdjustTime(sites.Of("Site2").Time.GetUtcNow().AddDays(80));
+        var refusal = await Assert.ThrowsAsync<JoinException>(sites["Site2"].RenewAsync);
+        Assert.Contains("clock", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Of_two_machines_with_one_name_a_person_keeps_one()
     {
         await using var sites = new FewMembers("Site1", "Site2", "Site3");
