@@ -149,6 +149,16 @@ groups:
           summary: "Another site reports that {{ $labels.cheops_peer }} is down"
           description: "Run 'cheops ping {{ $labels.cheops_peer }}', which names the step that fails."
 
+      - alert: CheopsSiteLeftOut
+        expr: cheops_groups_left_out > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cheops_member }} is {{ $labels.state }}, and its replicas get no changes"
+          description: >-
+            Run 'cheops status' for the cause. Let the site join again, or allow it to write. Then run 'cheops replicants repair --site
+            {{ $labels.cheops_member }} --wait'.
+
       - alert: CheopsMemberAlerting
         expr: cheops_member_alert > 0
         labels: {severity: warning}

@@ -14,8 +14,8 @@ internal static class StatusCommand
         Summary = "show whether all is well at this site, and what to do if not",
         Details = """
             The first line says whether all is well. The sites, the waiting operations and the alerts follow,
-            each with the command to run next. The agent reports what it already knows, and asks no service or
-            other site.
+            each with the command to run next. A known cause, such as a snapshot, is shown in the place of its
+            alerts, which -o json still lists. The agent asks no service or other site.
 
             The exit code suits a monitor:
               0  There is no alert.

@@ -28,7 +28,9 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
         if (status.Checks is { } checks) AppendChecks(checks);
         AppendSettings(status.SettingWarnings ?? []);
         AppendWaiting([.. status.Waiting]);
-        AppendAlerts(alerts);
+        if (alerts.Count > 0) _text.Line().Line("Needs attention:", Style.Strong);
+        AppendEvents(status.Events ?? []);
+        AppendAlerts(alerts.FindAll(static alert => alert.Event is null));
     }
 
     private static bool IsCritical(AlertInfo alert) => alert.Severity == "critical";
@@ -101,10 +103,20 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
         AppendCommand(Text(waiting[0].Command));
     }
 
+    private void AppendEvents(EventInfo[] events)
+    {
+        foreach (var one in events.Take(Most(AlikeMax)))
+        {
+            _text.Append($"  {Text(one.Severity)}: ", one.Severity == "critical" ? Style.Error : Style.Warning).Line(Text(one.Summary));
+            AppendWrapped(Text(one.Advice));
+            foreach (var command in one.Commands) AppendCommand(Text(command));
+        }
+
+        AppendMore("  ", events.Length, AlikeMax);
+    }
+
     private void AppendAlerts(List<AlertInfo> alerts)
     {
-        if (alerts.Count == 0) return;
-        _text.Line().Line("Needs attention:", Style.Strong);
         var kinds = alerts.Select(static alert => alert.Name).Distinct().ToList();
         foreach (var kind in kinds)
         {

@@ -68,7 +68,8 @@ internal static class AlertKinds
             + "--site SITE'. If not, run 'cheops operations retry ID --site SITE'."),
         new(
             "CheopsOperationFailed", Critical, AtOnce,
-            "A site's service has refused a change that was already accepted. The operation counts as failed during its retries too.",
+            "A site's service has refused a change that was already accepted. The operation counts as failed during its retries too. "
+            + "A replica that is behind, as after a snapshot, has a failed operation without a request: 'cheops status' names its repair.",
             "Run 'cheops operations' to see the service's response. Fix the cause and run 'cheops operations retry ID --site SITE', or "
             + "run 'cheops operations skip ID --site SITE'."),
         new(
@@ -79,7 +80,7 @@ internal static class AlertKinds
         new(
             "CheopsGroupUnavailable", Critical, TimeSpan.FromMinutes(1),
             "Replicas at this site cannot be changed. Their group has no quorum, cannot write its log, cannot be read, or has removed "
-            + "this site. A group that an administrator has restricted raises no alert: 'cheops groups' shows it.",
+            + "this site. A restricted site raises CheopsSiteLeftOut instead.",
             "Run 'cheops groups'. Bring up the sites that are down, or run 'cheops sites remove SITE' for a lost one. If this site "
             + "was removed, join again, or restart the agent to serve alone."),
         new(
@@ -112,6 +113,12 @@ internal static class AlertKinds
             "A site that shares a group with this one reports that a third site is down. This site has no link of its own to the "
             + "third site.",
             "Run 'cheops ping SITE', which names the step that fails."),
+        new(
+            "CheopsSiteLeftOut", Warning, TimeSpan.FromMinutes(1),
+            "A site's replicas get no changes. This site or a linked one was removed and is not back in its groups, or another site's "
+            + "CHEOPS_ALLOW restricts this one. A site that restricts others does not raise it.",
+            "Run 'cheops status' for the cause. Let the site join again, or allow it to write. Then run 'cheops replicants repair "
+            + "--site SITE --wait'."),
         new(
             "CheopsMemberAlerting", Warning, AtOnce,
             "A site that shares a group with this one has a full disk, an incident, an expired certificate, refused credentials or a "

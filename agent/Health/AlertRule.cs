@@ -23,7 +23,19 @@ internal sealed record AlertText(string Summary, string Advice, params string[] 
 /// <summary>A sample for which a rule holds.</summary>
 internal sealed record Alert(AlertRule Rule, Reading Reading)
 {
-    public AlertText Text => field ??= Withheld(Rule.Describe(Reading));
+    /// <summary>The event that it follows from; null for none.</summary>
+    public SiteEvent? Cause { get; init; }
+
+    /// <summary>With a cause it has that event's advice, since its own would treat a symptom.</summary>
+    public AlertText Text => field ??= Withheld(
+        Cause is null ? Rule.Describe(Reading) : new(Rule.Describe(Reading).Summary, Cause.Advice, Cause.Commands));
+
+    public bool Is(Gauge gauge) => ReferenceEquals(Rule.Gauge, gauge);
+
+    public bool Is(Gauge gauge, string site) => Is(gauge) && Reading.Site == site;
+
+    /// <summary>Whether it passes on an alert that another site has of itself.</summary>
+    public bool IsReportOf(string site, string name) => Is(Gauges.MemberAlerts, site) && Reading[Gauges.Alert] == name;
 
     public bool IsWorseThan(Alert other) => Rule.IsCritical && !other.Rule.IsCritical;
 

@@ -15,13 +15,13 @@ internal static class AlertRules
     private const int DiskLowSize = 256 * 1024 * 1024;
 
     /// <summary>Less free space is a critical alert: the operation log soon cannot make its next segment.</summary>
-    private const int DiskFullSize = 16 * 1024 * 1024;
+    public const int DiskFullSize = 16 * 1024 * 1024;
 
     /// <summary>A certificate that ends sooner raises an alert.</summary>
-    private const int CertificateAlertSeconds = 14 * 86_400;
+    public const int CertificateAlertSeconds = 14 * 86_400;
 
     /// <summary>Two sites' clocks that differ by more raise an alert.</summary>
-    private const int ClockAlertSeconds = 60;
+    public const int ClockAlertSeconds = 60;
 
     /// <summary>More server errors of a service in a row raise an alert.</summary>
     private const int ErrorStreakMax = 2;
@@ -163,6 +163,14 @@ internal static class AlertRules
                 "Check that site's agent and the network. 'cheops ping' names the step that fails.",
                 $"cheops ping {one.Site}"),
         },
+        new("CheopsSiteLeftOut", "sites", Gauges.LeftOut, Breach.Above, 0)
+        {
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"{one.Site} is left out of {Count(one, "group", "groups")}, since it is {one[Gauges.State]}",
+                "Its replicas get no changes. Let the site join again, or allow it to write. Then run the repair.",
+                RepairOf(one.Site)),
+        },
         new("CheopsMemberAlerting", "sites", Gauges.MemberAlerts, Breach.Above, 0)
         {
             Describe = static one => new(
@@ -192,7 +200,7 @@ internal static class AlertRules
                 "Compare the replicas when that site's service works. The repair undoes what only that site has.",
                 "cheops operations",
                 "cheops replicants check --wait",
-                $"cheops replicants repair --site {one.Site} --wait"),
+                RepairOf(one.Site)),
         },
         new("CheopsReplicaDiffers", "replicas", Gauges.Differing, Breach.Above, 0) { ForMinutes = 2, Describe = Differing },
         new("CheopsMemberLagging", "operations", Gauges.LagSeconds, Breach.Above, LagAlertSeconds)
@@ -275,11 +283,16 @@ internal static class AlertRules
     ];
 
     /// <summary>The alerts that hold, the most urgent first. Of two about one series, only the more urgent is listed.</summary>
-    public static List<Alert> Holding(Vitals now) =>
-    [
-        .. All.SelectMany(rule => rule.Gauge.Read(now).Where(rule.HoldsFor).Select(reading => new Alert(rule, reading)))
-            .DistinctBy(static alert => alert.Series),
-    ];
+    public static List<Alert> Holding(Vitals now)
+    {
+        var alerts = All.SelectMany(rule => rule.Gauge.Read(now).Where(rule.HoldsFor).Select(reading => new Alert(rule, reading)))
+            .DistinctBy(static alert => alert.Series).ToList();
+        var events = alerts.Count > 0 ? SiteEvent.In(now) : [];
+        return alerts.ConvertAll(alert => alert with { Cause = events.Find(one => one.Explains(alert)) });
+    }
+
+    /// <summary>The command that gives a site what the others have.</summary>
+    public static string RepairOf(string site) => $"cheops replicants repair --site {site} --wait";
 
     /// <summary>What a site tells others of the alerts that hold: those that only it can see, and the sites that it cannot reach.</summary>
     public static (ImmutableArray<SharedAlert> Alerts, ImmutableArray<string> Unreachable) Shared(List<Alert> holding) => (
@@ -313,7 +326,7 @@ internal static class AlertRules
 
     private static AlertText Differing(Reading count)
     {
-        var (finding, all) = (count.Finding, $"cheops replicants repair --site {count.Site} --wait");
+        var (finding, all) = (count.Finding, RepairOf(count.Site));
         var counted = $"{Count(count, "replica", "replicas")} at {count.Site} {(count.Value > 1 ? "are" : "is")} missing or different";
         var summary = finding is null ? counted
             : count.Value > 1 ? $"{counted}; {finding.Path} {finding.Text}"
@@ -344,16 +357,24 @@ internal static class AlertRules
     {
         var when = left.Value < 0 ? $"expired {Duration(-left.Value)} ago" : $"expires in {Duration(left.Value)}";
         var (setting, subject) = (left[Gauges.Setting], left[Gauges.Subject]);
-        return setting == CertificateEnd.Invited
-            ? new(
-                $"the certificate for the link to {subject} {when}",
-                $"The certificate renews itself while {subject} is up. "
-                + $"Once it has expired, run 'cheops invite SITE --again' at {subject}, with this site's name.",
-                "cheops mesh renew")
-            : new(
+        if (setting != CertificateEnd.Invited)
+        {
+            return new(
                 $"the certificate of {setting}{(subject.Length > 0 ? $" for {subject}" : "")} {when}",
                 "Put a new certificate into that file, and reload the agent.",
                 "systemctl reload cheops");
+        }
+
+        // Without a link nothing is renewed, and nothing shows that the clock here is ahead.
+        var summary = $"the certificate for the link to {subject} {when}";
+        var again = $"run 'cheops invite SITE --again' at {subject}, with this site's name.";
+        return left.Detail == "up"
+            ? new(summary, $"The certificate renews itself while {subject} is up. If it does not, {again}", "cheops mesh renew")
+            : new(
+                summary,
+                $"Check the clock here first. The certificate renews itself when {subject} is up. Once it has expired, {again}",
+                "timedatectl status",
+                $"cheops ping {subject}");
     }
 
     private static string Named(Reading reading) => reading.Detail.Length > 0 ? $" ({reading.Detail})" : "";

@@ -160,6 +160,13 @@ internal static class Gauges
             return [new(down.Count) { Detail = detail }];
         });
 
+    public static readonly Gauge LeftOut = new(
+        "cheops_groups_left_out",
+        "Groups with replicants whose changes do not reach this site or a linked one, by state: removed or restricted. Absent for none.",
+        static now => now.Replication.LeftOut.Where(static one => one.Why != Exclusion.Restricting)
+            .GroupBy(static one => (one.Site, one.State))
+            .Select(static same => new Reading(same.Count(), new(Member, same.Key.Site), new(State, same.Key.State))));
+
     public static readonly Gauge Differing = new(
         "cheops_replicas_differing",
         "Replicas at a site that are missing, or differ in what users have written.",
@@ -248,7 +255,10 @@ internal static class Gauges
         "Time until a certificate in use expires, negative afterwards. 'setting' is the variable that names its file, or 'invitation'. "
         + "'subject' is the service or site.",
         static now => now.Certificates.Select(end => new Reading(
-            Math.Floor((end.At - now.At).TotalSeconds), new MetricLabel(Setting, end.Setting), new MetricLabel(Subject, end.Subject))));
+            Math.Floor((end.At - now.At).TotalSeconds), new MetricLabel(Setting, end.Setting), new MetricLabel(Subject, end.Subject))
+        {
+            Detail = end.Setting == CertificateEnd.Invited && now.Sites.Named(end.Subject) is { } issuer ? now.StateOf(issuer) : "",
+        }));
 
     private static readonly Gauge[] All =
     [
@@ -257,7 +267,7 @@ internal static class Gauges
         Groups, UnavailableGroups, Differing, Conflicts, FleetStopped, FleetSites,
         Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
         Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed, AddressAbsent, ReloadFailed, RestartNeeded, RedirectionUp,
-        DiskUnwritable,
+        DiskUnwritable, LeftOut,
     ];
 
     public static void Write(MetricsWriter metrics, Vitals now)
@@ -274,10 +284,12 @@ internal static class Gauges
 
     private static Reading Of(Vitals now, MemberVitals member, OperationTally tally, params MetricLabel[] labels)
     {
-        var path = tally.OldestKey is { MetaId.Length: > 0 } key ? key.DisplayPath() : tally.OldestKey?.Collection ?? "";
+        // Only an operation with a request can be retried.
+        var named = tally == member.Failed && member.Refused.Count > 0 ? member.Refused : tally;
+        var path = named.OldestKey is { MetaId.Length: > 0 } key ? key.DisplayPath() : named.OldestKey?.Collection ?? "";
         return new(tally.Count, [new(Member, member.Site), .. labels])
         {
-            Detail = tally.Oldest.ToString(),
+            Detail = named.Oldest.ToString(),
             Path = path,
             Finding = now.Replication.Findings.FirstOrDefault(one => one.Site == member.Site && one.Path == path),
         };

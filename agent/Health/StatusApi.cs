@@ -32,6 +32,7 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
     private StatusResponse Describe(Vitals now)
     {
         var alerts = AlertRules.Holding(now);
+        var events = alerts.Where(static alert => alert.Cause is not null).GroupBy(static alert => alert.Cause!).ToList();
         return new()
         {
             Site = site,
@@ -39,7 +40,7 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
             Version = version,
             SettingWarnings = SettingWarnings() is { IsEmpty: false } some ? [.. some.Select(static one => one.ToString())] : null,
             Ok = alerts.Count == 0,
-            Summary = alerts.Count == 0 ? AllIsWell(now) : NeedsAttention(alerts),
+            Summary = $"{(alerts.Count == 0 ? AllIsWell(now) : NeedsAttention(alerts, events))}{Unwatched(now)}.",
             Waiting = now.Replication.Members.Where(static member => member.Pending.Count > 0).Select(member => new WaitingInfo
             {
                 Site = member.Site,
@@ -47,6 +48,7 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
                 OldestSeconds = member.Pending.AgeSeconds(now.At),
                 Command = "cheops operations",
             }),
+            Events = events.Count == 0 ? null : [.. events.Select(static same => InfoOf(same.Key, [.. same]))],
             Alerts = alerts.Select(InfoOf),
             RestartNeeded = now.NeedingRestart.IsEmpty ? null : [.. now.NeedingRestart],
             Checks = now.Replication.Sweep is { Swept: > 0 } or { Unchecked: > 0 } ? InfoOf(now.Replication.Sweep) : null,
@@ -72,26 +74,51 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
         Summary = alert.Text.Summary,
         Advice = alert.Text.Advice,
         Commands = [.. alert.Text.Commands],
+        Event = alert.Cause?.Name,
     };
+
+    private static EventInfo InfoOf(SiteEvent cause, List<Alert> following) => new()
+    {
+        Name = cause.Name,
+        Severity = following.MaxBy(static alert => alert.Rule.IsCritical)!.Rule.Severity,
+        Peer = cause.Site,
+        Summary = cause.Summary,
+        Advice = cause.Advice,
+        Commands = cause.Commands,
+        Alerts = [.. following.Select(static alert => alert.Rule.Name).Distinct()],
+    };
+
+    // These need nobody, but the first line must not vouch for them.
+    private static string Unwatched(Vitals now)
+    {
+        var unread = now.Replication.Sweep.Unchecked;
+        var apart = now.Replication.LeftOut.Count(static one => one.Why == Exclusion.Restricting);
+        return (unread > 0 ? $", {AlertRules.Count(unread, "replica", "replicas")} unchecked" : "")
+            + (apart > 0 ? $", {AlertRules.Count(apart, "group", "groups")} stopped by {Variables.Allow} here" : "");
+    }
 
     private string AllIsWell(Vitals now)
     {
-        if (now.Sites.Length <= 1) return $"All is well at {site}, which has no other site yet.";
+        if (now.Sites.Length <= 1) return $"All is well at {site}, which has no other site yet";
         var idle = now.Sites.Count(static one => one.IsIdle);
         var up = now.Sites.Length - idle;
         var waiting = now.Replication.Members.Sum(static member => member.Pending.Count);
         return $"All is well at {site}: {up} of {now.Sites.Length} sites up, {(idle > 0 ? $"{idle} idle, " : "")}"
-            + (waiting == 0 ? "nothing waits." : $"{AlertRules.Count(waiting, "operation", "operations")} under way.");
+            + (waiting == 0 ? "nothing waits" : $"{AlertRules.Count(waiting, "operation", "operations")} under way");
     }
 
-    private string NeedsAttention(List<Alert> alerts)
+    private string NeedsAttention(List<Alert> alerts, List<IGrouping<SiteEvent, Alert>> events)
     {
-        var critical = alerts.Count(static alert => alert.Rule.IsCritical);
+        var others = alerts.FindAll(static alert => alert.Cause is null);
+        var critical = others.Count(static alert => alert.Rule.IsCritical);
         string[] counts =
         [
+            events.Count > 1 ? AlertRules.Count(events.Count - 1, "more event", "more events") : "",
             critical > 0 ? AlertRules.Count(critical, "critical alert", "critical alerts") : "",
-            critical < alerts.Count ? AlertRules.Count(alerts.Count - critical, "warning", "warnings") : "",
+            critical < others.Count ? AlertRules.Count(others.Count - critical, "warning", "warnings") : "",
         ];
-        return $"Attention is needed at {site}: {string.Join(" and ", counts.Where(static count => count.Length > 0))}.";
+        var rest = string.Join(" and ", counts.Where(static count => count.Length > 0));
+        return $"Attention is needed at {site}: "
+            + (events.Count == 0 ? rest : rest.Length == 0 ? events[0].Key.Headline : $"{events[0].Key.Headline}; also {rest}");
     }
 }

@@ -84,6 +84,9 @@ internal sealed record ReplicationVitals
 
     public IReadOnlyList<GroupVitals> Groups { get; init; } = [];
 
+    /// <summary>One for each group with replicants, and each site of it whose replicas do not follow.</summary>
+    public IReadOnlyList<LeftOutVitals> LeftOut { get; init; } = [];
+
     public int Conflicts { get; init; }
 
     public int AtRisk { get; init; }
@@ -98,6 +101,47 @@ internal sealed record ReplicationVitals
 
     /// <summary>What neighbours report of the sites with which this one has no link: the site, and who cannot reach it.</summary>
     public IReadOnlyList<(string Site, string Neighbour)> Unreachable { get; init; } = [];
+}
+
+/// <summary>Why a group's changes do not reach a site. What has to be dealt with first comes first.</summary>
+internal enum Exclusion
+{
+    /// <summary>None of the group's other sites is in this site's mesh.</summary>
+    OutOfMesh,
+
+    /// <summary>Another site does not allow this one to write.</summary>
+    Restricted,
+
+    /// <summary>The site was removed, and is linked again without its data.</summary>
+    Replaced,
+
+    /// <summary>The site was removed, and is linked.</summary>
+    Removed,
+
+    /// <summary>This site does not allow the others to write. That is its administrator's own choice, and raises no alert.</summary>
+    Restricting,
+}
+
+/// <summary>A site that a group leaves out.</summary>
+/// <param name="Group">The group's <see cref="GroupVitals.Name"/>; empty where this site does not know the group.</param>
+/// <param name="Site">This site, or a linked one.</param>
+/// <param name="Why">The cause.</param>
+/// <param name="Reason">For a restriction, the setting that decides it; else empty.</param>
+internal sealed record LeftOutVitals(string Group, string Site, Exclusion Why, string Reason = "")
+{
+    public string State => Why is Exclusion.Restricted or Exclusion.Restricting ? "restricted" : "removed";
+}
+
+/// <summary>What is known to have happened to a site's data.</summary>
+internal enum DataLoss
+{
+    None,
+
+    /// <summary>Some or all of them are gone.</summary>
+    Lost,
+
+    /// <summary>They are those of an earlier time.</summary>
+    Older,
 }
 
 /// <summary>One site's part in a finding.</summary>
@@ -116,6 +160,9 @@ internal sealed record FindingVitals(string Site, string Service, string Path, s
 
     /// <summary>Whether the site has repaired it as often as it may in a day.</summary>
     public bool IsUndone { get; init; }
+
+    /// <summary>A site that has told that its replica is behind; empty for none.</summary>
+    public string BehindAt { get; init; } = "";
 }
 
 /// <summary>What the sweep of this site has looked at.</summary>
@@ -146,7 +193,30 @@ internal sealed class MemberVitals(string site)
 
     public OperationTally Failed { get; } = new();
 
+    /// <summary>The failed operations that have a request. The others stand for what a replica lacks, and cannot be retried.</summary>
+    public OperationTally Refused { get; } = new();
+
+    /// <summary>The failed operations that stand for changes which its replica has lost or missed.</summary>
+    public OperationTally Behind { get; } = new();
+
+    /// <summary>The failed operations that stand for a deleted resource which it may have again.</summary>
+    public OperationTally Revived { get; } = new();
+
+    /// <summary>The failed operations that stand for changes which another site made alone.</summary>
+    public OperationTally Outrun { get; } = new();
+
+    /// <summary>That site, for the oldest of them.</summary>
+    public string OutrunBy { get; set; } = "";
+
     public OperationTally InDoubt { get; } = new();
+
+    /// <summary>The changes that are in doubt because it has lost its data. A repair ends those whose replicas are gone.</summary>
+    public OperationTally Forgotten { get; } = new();
+
+    public DataLoss Loss { get; set; }
+
+    /// <summary>Whether a group in which it is behind has removed it before, and taken it back.</summary>
+    public bool WasRemoved { get; set; }
 
     /// <summary>The changes that were given up, and that its replicas may have.</summary>
     public OperationTally GivenUp { get; } = new();

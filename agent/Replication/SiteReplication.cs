@@ -195,7 +195,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         Vitals = new VitalsReader(
-            context, groups, administration, Index, new(context, groups, Index, Checking), conflicts,
+            context, groups, administration, Index, new(context, groups, Index, Checking),
+            new(context, groups, Index, Checking.LeftOut, parts.GoneSites), conflicts,
             () => Merging.ConflictCount + Fleets.Site.All.Sum(static fleet => fleet.LostWrites.All.Length), () => AtRisk.Count);
         var gone = new GoneReplicants(groups, Index, checks);
         var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);

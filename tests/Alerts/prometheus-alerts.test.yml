@@ -182,6 +182,23 @@ tests:
               description: "Run 'cheops ping Site4', which names the step that fails."
       - {alertname: CheopsSiteReportedDown, eval_time: 10m}
 
+  - name: CheopsSiteLeftOut
+    interval: 1m
+    input_series:
+      - {series: 'cheops_groups_left_out{cheops_member="Site2",state="removed",instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsSiteLeftOut, eval_time: 2m}
+      - alertname: CheopsSiteLeftOut
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, cheops_member: Site2, state: removed, instance: "a:7070"}
+            exp_annotations:
+              summary: "Site2 is removed, and its replicas get no changes"
+              description: >-
+                Run 'cheops status' for the cause. Let the site join again, or allow it to write. Then run 'cheops replicants repair --site
+                Site2 --wait'.
+      - {alertname: CheopsSiteLeftOut, eval_time: 10m}
+
   - name: CheopsMemberAlerting
     interval: 1m
     input_series:

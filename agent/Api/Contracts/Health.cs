@@ -42,6 +42,9 @@ internal sealed class StatusResponse : ApiBody
     /// <summary>Each site with pending operations.</summary>
     public IEnumerable<WaitingInfo> Waiting { get; set; } = [];
 
+    /// <summary>The known causes of alerts; left out for none.</summary>
+    public EventInfo[]? Events { get; set; }
+
     [JsonRequired]
     public IEnumerable<AlertInfo> Alerts { get; set; } = [];
 
@@ -99,6 +102,31 @@ internal sealed class AlertInfo
     public string Advice { get; set; } = "";
 
     public string[] Commands { get; set; } = [];
+
+    /// <summary>The name of the event that the alert follows from, and whose advice it has. Left out for none.</summary>
+    public string? Event { get; set; }
+}
+
+/// <summary>Something that has happened to a site. <c>cheops status</c> shows it in the place of its alerts.</summary>
+internal sealed class EventInfo
+{
+    /// <summary><c>snapshot</c>, <c>replaced</c>, <c>removed</c>, <c>restricted</c>, <c>disk-full</c> or <c>wrong-clock</c>.</summary>
+    public string Name { get; set; } = "";
+
+    /// <summary>That of its worst alert.</summary>
+    public string Severity { get; set; } = "";
+
+    /// <summary>The site that it has happened to.</summary>
+    public string Peer { get; set; } = "";
+
+    public string Summary { get; set; } = "";
+
+    public string Advice { get; set; } = "";
+
+    public string[] Commands { get; set; } = [];
+
+    /// <summary>The names of the alerts that follow from it.</summary>
+    public string[] Alerts { get; set; } = [];
 }
 
 /// <summary>The open incidents.</summary>

@@ -50,6 +50,12 @@ internal sealed class OperationInfo : ApiBody
 
     public bool Diverged { get; set; }
 
+    /// <summary>
+    /// Only for an operation without a request, which cannot be retried. It stands for a replica that is <c>behind</c>, for a deleted
+    /// resource that may be <c>revived</c>, or for a replica that another site has <c>outrun</c> by changes of its own.
+    /// </summary>
+    public string? Lapse { get; set; }
+
     /// <summary>What blocks a move. Only administrators get it.</summary>
     public string? Problem { get; set; }
 

@@ -23,6 +23,8 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
 
     private IPAddress? Listen { get; init; }
 
+    private Func<string, string, Task<ApiReply>>? AskAgent { get; init; }
+
     // An agent that waits for this address cannot tell of it itself.
     private string AbsenceHint => Listen is not null && LocalAddress.IsAbsent(Listen)
         ? $"\n{Listen} of CHEOPS_API_LISTEN is not an address of this machine. The agent responds once it is: see 'ip address'"
@@ -33,6 +35,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
     public static ApiClient? From(Invocation invocation, out string mistake)
     {
         mistake = "";
+        if (invocation.Context.AskAgent is { } ask) return new ApiClient(new("127.0.0.1", 0), invocation.Context.Time) { AskAgent = ask };
         if (invocation.Value(CommonOptions.Api) is { } given)
         {
             var text = given.StartsWith("http://", StringComparison.Ordinal) ? given["http://".Length..].TrimEnd('/') : given;
@@ -66,6 +69,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
 
     private async Task<ApiReply> SendAsync(string method, string target, int timeMaxMs, string body = "")
     {
+        if (AskAgent is not null) return await AskAgent(method, target);
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(timeMaxMs), time);
         try
         {

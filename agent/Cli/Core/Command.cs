@@ -131,6 +131,9 @@ internal sealed record CliContext
 
     public required TimeProvider Time { get; init; }
 
+    /// <summary>Takes a request's method and target to an agent in this process; null to connect to its API.</summary>
+    public Func<string, string, Task<ApiReply>>? AskAgent { get; init; }
+
     /// <summary>Makes the agent of <c>cheops agent</c>; null in a process that only has the other commands.</summary>
     public Func<AgentContext, IAgent>? Compose { get; init; }
 

@@ -16,5 +16,14 @@ internal sealed class PrintableWriter(TextWriter output) : TextWriter
 
     public override void WriteLine(string? value) => Write(value + "\n");
 
+    // The base class would hand each write to the thread pool, although the console's own writer blocks.
+    public override Task WriteAsync(string? value)
+    {
+        Write(value);
+        return Task.CompletedTask;
+    }
+
+    public override Task WriteLineAsync(string? value) => WriteAsync(value + "\n");
+
     public override void Flush() => output.Flush();
 }

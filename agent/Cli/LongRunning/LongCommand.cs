@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Progress;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Cli.LongRunning;
@@ -77,7 +78,7 @@ internal sealed class LongCommand
                 if (Draws && !_isInterrupted && Elapsed >= Interval) _invocation.Context.ErrorTerminal!.Redraw(_line.Next(View(), Elapsed));
             }
 
-            await task.OrCancelled(Interval, _invocation.Context.Time, default).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await task.OrCancelled(Interval, _invocation.Context.Time, default).IgnoringErrors();
         }
 
         await task;

@@ -69,6 +69,13 @@ internal static class OperationsScreen
                 choices.Add($"{what}:", new(screen.Command($"replicants {verb}", [path, "-s", service, .. options]), Style.Strong));
         }
 
+        if (stuck.Operation.Lapse is not null)
+        {
+            screen.Text.Line().Line($"{id} has no request to retry. It stands for what {site} lacks:");
+            screen.Text.Line($"  {screen.Command("status")}", Style.Strong);
+            return;
+        }
+
         Add("execute it again", "retry");
         Add("leave it out", "skip");
         Add("it was executed", "done");

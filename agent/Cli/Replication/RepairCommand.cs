@@ -30,9 +30,10 @@ internal static class RepairCommand
                                      names no wrong site, or to accept a change that bypassed the agent.
               REPLICANT              This site is right. All other sites get its replica.
 
-            You can run --site at any site. It also refills a replaced machine that has joined again, where Jobs
-            then run again. It repairs only the fields that users wrote, so run 'cheops replicants check'
-            afterwards. It lists what no read can copy, such as passwords and volumes, and then exits with 1.
+            You can run --site at any site. It takes a removed site that has joined again back into its groups,
+            and refills a replaced machine, where Jobs then run again. It repairs only the fields that users
+            wrote, so run 'cheops replicants check' afterwards. It lists what no read can copy, such as passwords
+            and volumes, and then exits with 1.
 
             At a site of a fleet, --site also overwrites the resources that differ from the edition, runs a
             failed Job again, and deletes the resources that the edition lacks. That includes the site's own

@@ -3,7 +3,7 @@
 import { render } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { api, RESUMING, usePoll } from "./api.js";
-import { Attention } from "./attention.js";
+import { Attention, troublesOf } from "./attention.js";
 import { count, link } from "./format.js";
 import { Overview } from "./overview.js";
 import { html } from "./parts.js";
@@ -54,7 +54,7 @@ function App() {
   const polled = usePoll(api("status"));
   const status = polled.data;
   const [tone, line, more] = statusLine(polled);
-  const alerts = polled.error ? 0 : (status?.alerts.length ?? 0);
+  const alerts = polled.error || !status ? 0 : troublesOf(status).length;
 
   useLayoutEffect(() => addEventListener("hashchange", () => {
     setRoute(last => routeOf(last.visit + 1));

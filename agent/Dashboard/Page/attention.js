@@ -13,6 +13,13 @@ const LIMIT = 50;
  */
 export const useUnresolved = limit => usePoll(api("operations", { unresolved: "1", limit: String(limit) }));
 
+/**
+ * What a person is shown: each event, and the alerts that follow from none.
+ * @param {Status} status
+ * @returns {(SiteEvent | Alert)[]}
+ */
+export const troublesOf = status => [...(status.events ?? []), ...status.alerts.filter(alert => !alert.event)];
+
 /** @param {Step} step */
 export const isUnresolved = ({ step }) => ["failed", "in-doubt", "unverified"].includes(step);
 
@@ -55,6 +62,16 @@ export function unresolvedItems(operation, status) {
         </li>`;
     }
 
+    if (operation.lapse) {
+      return html`
+        <li key="${id} ${site}">
+          <h3>${state("bad", `Behind at ${site}`)} <code>${replicant}</code></h3>${facts}
+          <p>This operation has no request to retry. It stands for what ${site} lacks.</p>
+          ${step.answer && html`<pre>${step.answer}</pre>`}
+          ${command(cheops("status"), "To see the cause, and the command that ends it")}
+        </li>`;
+    }
+
     const isFailed = step.step === "failed";
     /** @type {(verb: string, ...more: string[]) => string} */
     const resolve = (verb, ...more) => cheops("operations", verb, id, "--site", site, ...more);
@@ -75,11 +92,11 @@ export function unresolvedItems(operation, status) {
   });
 }
 
-/** @param {Alert} alert */
+/** @param {SiteEvent | Alert} alert */
 const alertItem = alert => html`
   <li key="${alert.name} ${alert.peer} ${alert.commands}">
     <h3>${state(alert.severity === "critical" ? "bad" : "warn", alert.summary)}</h3>
-    <p class="facts">${alert.severity} · ${alert.topic} · ${alert.name}</p>
+    <p class="facts">${alert.severity} · ${"topic" in alert ? alert.topic : "event"} · ${alert.name}</p>
     <p>${alert.advice}</p>
     ${alert.commands.map(line => command(line))}
   </li>`;
@@ -136,10 +153,11 @@ export function Attention({ status, isStale }) {
   /** @type {Polled<AtRisks>} */
   const risks = usePoll(api("replicants/at-risk", { limit: String(LIMIT) }));
 
-  // The agent's limit on operations is one for each group.
-  const unresolved = operations.data?.operations ?? [];
+  // The agent's limit on operations is one for each group. One repair ends all that stand for the replicas of a site that is behind.
+  const isExplained = (/** @type {Operation} */ one) => one.lapse === "behind" && status.events?.some(({ peer }) => peer === one.origin);
+  const unresolved = operations.data?.operations.filter(one => !isExplained(one)) ?? [];
   const cards = [
-    list("Alerts", status.alerts.map(alertItem), false),
+    list("Alerts", troublesOf(status).map(alertItem), false),
     list(
       "Operations",
       unresolved.slice(0, LIMIT).flatMap(one => unresolvedItems(one, status)),

@@ -2,6 +2,7 @@
 // Overview: the figures, what waits, and the sites as a map and a table.
 import { useMemo, useRef, useState } from "preact/hooks";
 import { api, usePoll } from "./api.js";
+import { troublesOf } from "./attention.js";
 import { FleetCards } from "./fleets.js";
 import { byName, count, duration, link, milliseconds, number, rate } from "./format.js";
 import { MAP_SITES_MAX, routeOf, SiteMap } from "./map.js";
@@ -22,7 +23,7 @@ export const wordFor = state => (["up", "idle", "draining"].includes(state) ? st
 
 /**
  * @param {Site} site
- * @param {Alert[]} alerts
+ * @param {(SiteEvent | Alert)[]} alerts
  */
 function conditionOf(site, alerts) {
   if (!isUp(site)) {
@@ -54,7 +55,7 @@ function trafficOf(site, earlier, seconds) {
 /**
  * The sites with their condition and traffic: this one, then those in trouble, then the others.
  * @param {Sites | undefined} latest
- * @param {Alert[]} alerts
+ * @param {(SiteEvent | Alert)[]} alerts
  * @returns {ShownSite[]}
  */
 function useShownSites(latest, alerts) {
@@ -113,7 +114,7 @@ const tile = (label, value, href) => html`<${href ? "a" : "div"} class="tile" hr
 export function Overview({ status }) {
   /** @type {Polled<Sites>} */
   const polled = usePoll(api("sites"));
-  const sites = useShownSites(polled.data, status.alerts);
+  const sites = useShownSites(polled.data, troublesOf(status));
   const services = sites.flatMap(site =>
     Object.keys(site.services).map(name => isUp(site) && !Object.hasOwn(site.notAnswering ?? {}, name)));
   const waiting = status.waiting.map(one => ({
@@ -126,7 +127,7 @@ export function Overview({ status }) {
       ${tile("Sites up", polled.data ? `${number(sites.filter(isUp).length)} of ${number(sites.length)}` : "…")}
       ${tile("Services up", polled.data ? `${number(services.filter(Boolean).length)} of ${number(services.length)}` : "…")}
       ${tile("Waiting operations", number(status.waiting.reduce((sum, one) => sum + one.operations, 0)))}
-      ${tile("Alerts", number(status.alerts.length), link("attention"))}
+      ${tile("Alerts", number(troublesOf(status).length), link("attention"))}
     </div>
     ${status.checks && html`<p class="facts">${count(status.checks.checked, "replica")} checked${status.checks.unchecked > 0
       && `, ${number(status.checks.unchecked)} unchecked: ${status.checks.advice}`}</p>`}

@@ -1,13 +1,17 @@
 // The API's JSON, as far as the page reads it. This file is for the type checker, and is not served.
 // A unit test holds each member to the records in agent/Api/Contracts.
 
-interface Alert { name: string; severity: string; topic: string; peer?: string; summary: string; advice: string; commands: string[] }
+interface Alert {
+  name: string; severity: string; topic: string; peer?: string; summary: string; advice: string; commands: string[]; event?: string;
+}
+
+interface SiteEvent { name: string; severity: string; peer: string; summary: string; advice: string; commands: string[]; alerts: string[] }
 
 interface Waiting { site: string; operations: number; oldestSeconds?: number; command: string }
 
 interface Status {
   site: string; time: string; version: string; ok: boolean; summary: string; waiting: Waiting[]; alerts: Alert[];
-  checks?: Checks;
+  checks?: Checks; events?: SiteEvent[];
 }
 
 interface Checks { checked: number; unchecked: number; advice?: string }
@@ -47,7 +51,7 @@ interface Step { step: string; status?: number; answer?: string; waits?: string 
 
 interface Operation {
   id: string; kind: string; service: string; replicant: string; request: string; origin: string; at: string; problem?: string;
-  sites: Record<string, Step>;
+  lapse?: string; sites: Record<string, Step>;
 }
 
 interface ConflictSide { value?: string; user: string; site: string; at: string }

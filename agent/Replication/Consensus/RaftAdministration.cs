@@ -108,6 +108,7 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
             Outage = all[0].Length > 0 || status.IsElecting ? "" : status.Problem,
             Unsealed = runner.Replicas.MembersLacking(PeerFeature.Sealing),
             IsRemoved = status.Removed.Contains(site),
+            Returned = runner.Read(static state => state.Absences.Select(static absence => absence.Site).ToImmutableArray()),
             LagEntries = runner.Group.LagEntries,
             Problem = string.Join("; ", all.Where(problem => problem.Length > 0)),
         };

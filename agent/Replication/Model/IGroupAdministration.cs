@@ -41,6 +41,9 @@ internal sealed record GroupView(GroupId Id, ImmutableArray<string> Sites)
     /// <summary>Whether this site was removed from the group.</summary>
     public bool IsRemoved { get; init; }
 
+    /// <summary>The sites that a group with a log has removed and taken back, as far as it remembers.</summary>
+    public ImmutableArray<string> Returned { get; init; } = [];
+
     /// <summary>The entries that each other voter lacks, as far as this site knows that as the leader.</summary>
     public ImmutableDictionary<string, long> LagEntries { get; init; } = ImmutableDictionary<string, long>.Empty;
 }

@@ -53,6 +53,7 @@ internal sealed class FindingsReader(ReplicationContext context, GroupRegistry g
             Text = finding.Describe(),
             Commands = finding.CommandsFor(key),
             IsUndone = site == context.Site && checking.SelfRepair.IsUndone(key),
+            BehindAt = groups.Find(named.Group)?.BacklogOf(key).Failed.FirstOrDefault(Lapses.IsBehind)?.Origin ?? "",
         };
     }
 

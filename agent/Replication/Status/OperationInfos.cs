@@ -38,6 +38,13 @@ internal static class OperationInfos
             At = DateTimeOffset.FromUnixTimeMilliseconds(operation.AtUnixMs),
             Finished = operation.IsFinished,
             Diverged = operation.IsDiverged,
+            Lapse = Lapses.KindOf(operation) switch
+            {
+                LapseKind.Behind or LapseKind.Unseen => "behind",
+                LapseKind.Revived => "revived",
+                LapseKind.Outrun => "outrun",
+                _ => null,
+            },
         };
         foreach (var site in operation.Sites) info.Sites[site] = StepOf(operation, site, site == self ? status.WhyWaiting : null);
         return info;

@@ -3,7 +3,6 @@ using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Status;
@@ -15,21 +14,21 @@ internal sealed class VitalsReader(
     SiteAdministration administration,
     ResourceIndex index,
     FindingsReader findings,
+    LeftOutReader leftOut,
     WriteConflictDetector writers,
     Func<int> countConflicts,
     Func<int> countAtRisk)
 {
-    /// <summary>A count of operations or replicants is reused for a millisecond per this many of them.</summary>
+    /// <summary>A count of operations is reused for a millisecond per this many of them.</summary>
     private const int VitalsOperationsPerMs = 10;
 
     private readonly Lock _gate = new();
+    private readonly GroupExamples _outages = new(context, index, emptyFor: TimeSpan.Zero);
+    private readonly LossReader _losses = new(context, groups, index);
     private ReplicationVitals? _last;
     private long _readAt;
     private int _keptMs;
     private Dictionary<string, HashSet<OperationId>> _failed = [];
-    private Dictionary<GroupId, ReplicantKey> _examples = [];
-    private long _scannedAt;
-    private int _scanKeptMs;
 
     /// <summary>The present state. Counting holds the groups' locks, so a result is reused the longer, the more it has counted.</summary>
     public ReplicationVitals Read()
@@ -40,14 +39,15 @@ internal sealed class VitalsReader(
             var (members, all, counted) = (new Dictionary<string, MemberVitals>(), new List<GroupVitals>(), 0);
             var failed = new Dictionary<string, HashSet<OperationId>>();
             var views = administration.DescribeGroups().ToList();
-            FindExamples(views);
+            var examples = _outages.Find(
+                views.Where(static group => group.Outage.Length > 0).Select(static group => group.Id),
+                record => record.LocalIds.ContainsKey(context.Site));
             foreach (var group in views)
             {
                 counted += group.OpenOperations;
                 Tally(group, members, failed);
-                var outage = _examples.ContainsKey(group.Id) || groups.Unreadable.WhyRefused(group.Id) is not null ? group.Outage : "";
-                var name = string.Join(group.Operator == Operation.Mergeable ? " &~ " : " & ", group.Sites);
-                all.Add(new(name.Length > 0 ? name : group.Id.ToString(), group.Leader, outage));
+                var outage = examples.ContainsKey(group.Id) || groups.Unreadable.WhyRefused(group.Id) is not null ? group.Outage : "";
+                all.Add(new(LeftOutReader.NameOf(group), group.Leader, outage));
             }
 
             _failed = failed;
@@ -55,11 +55,14 @@ internal sealed class VitalsReader(
             var vitals = new ReplicationVitals
             {
                 Groups = all,
+                LeftOut = leftOut.Read(views),
                 Conflicts = countConflicts(),
                 AtRisk = countAtRisk(),
                 Contested = [.. writers.Contested().Select(static key => key.DisplayPath())],
             };
-            return _last = findings.AddTo(vitals, members) with { Members = Sorted(members) };
+            vitals = findings.AddTo(vitals, members);
+            _losses.AddTo(members);
+            return _last = vitals with { Members = Sorted(members) };
         }
     }
 
@@ -69,34 +72,6 @@ internal sealed class VitalsReader(
         var members = new Dictionary<string, MemberVitals>();
         lock (_gate) Tally(group, members, []);
         return Sorted(members);
-    }
-
-    // A group outlives its replicants, and one without any here needs nobody. So each group with an outage needs one replicant as its
-    // example. The scan ends when all have one, and an example serves for as long as it exists.
-    private void FindExamples(List<GroupView> views)
-    {
-        var (examples, wanted) = (new Dictionary<GroupId, ReplicantKey>(), new HashSet<GroupId>());
-        foreach (var group in views.Where(static group => group.Outage.Length > 0))
-        {
-            if (_examples.TryGetValue(group.Id, out var key) && IsHere(index.Find(group.Id, key))) examples[group.Id] = key;
-            else wanted.Add(group.Id);
-        }
-
-        _examples = examples;
-        if (wanted.Count == 0 || context.Time.GetElapsedTime(_scannedAt).TotalMilliseconds < _scanKeptMs) return;
-
-        // A scan writes first, and the status must neither wait for that nor fail with it.
-        if (context.Disk.State is DiskState.Stalled or DiskState.Failed) return;
-        var count = 0;
-        index.Visit(record =>
-        {
-            if (IsHere(record) && wanted.Remove(record.Group)) examples[record.Group] = record.Key;
-            count++;
-            return wanted.Count > 0;
-        });
-        (_scannedAt, _scanKeptMs) = (context.Time.GetTimestamp(), count / VitalsOperationsPerMs);
-
-        bool IsHere(ReplicantRecord? record) => record?.LocalIds.ContainsKey(context.Site) == true;
     }
 
     private void Tally(GroupView view, Dictionary<string, MemberVitals> members, Dictionary<string, HashSet<OperationId>> failed)
@@ -121,6 +96,7 @@ internal sealed class VitalsReader(
                 if (step == SiteStep.Pending && _failed.GetValueOrDefault(site)?.Contains(operation.Id) == true) step = SiteStep.Failed;
                 if (step == SiteStep.Failed) (failed.GetValueOrDefault(site) ?? (failed[site] = [])).Add(operation.Id);
                 Count(operation, site, step, members);
+                if (step is SiteStep.Failed or SiteStep.InDoubt) CountCause(view, operation, MemberOf(members, site), step);
             }
         }
 
@@ -141,6 +117,21 @@ internal sealed class VitalsReader(
         tally?.Add(operation.Id, operation.AtUnixMs, operation.Key);
         if (step == SiteStep.Pending && site == context.Site && context.Unauthorized.IsLasting(operation.Id))
             MemberOf(members, site).Unauthorized.Add(operation.Id, operation.AtUnixMs, operation.Key);
+    }
+
+    private static void CountCause(GroupView view, OperationView operation, MemberVitals member, SiteStep step)
+    {
+        var tally = Lapses.KindOf(operation) switch
+        {
+            LapseKind.Behind or LapseKind.Unseen => member.Behind,
+            LapseKind.Revived => member.Revived,
+            LapseKind.Outrun => member.Outrun,
+            _ when step == SiteStep.InDoubt => Lapses.IsForgottenAt(operation, member.Site) ? member.Forgotten : null,
+            _ => operation.IsGivenUp ? null : member.Refused,
+        };
+        tally?.Add(operation.Id, operation.AtUnixMs, operation.Key);
+        if (tally == member.Outrun && tally.Oldest == operation.Id) member.OutrunBy = Lapses.AheadIn(operation);
+        member.WasRemoved |= operation.IsLapse && view.Returned.Contains(member.Site);
     }
 
     private static MemberVitals MemberOf(Dictionary<string, MemberVitals> members, string site) =>

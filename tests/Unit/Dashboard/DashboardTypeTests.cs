@@ -15,6 +15,7 @@ public sealed class DashboardTypeTests
         [typeof(ChecksInfo)] = "Checks",
         [typeof(FindingInfo)] = "Finding",
         [typeof(AlertInfo)] = "Alert",
+        [typeof(EventInfo)] = "SiteEvent",
         [typeof(WaitingInfo)] = "Waiting",
         [typeof(SitesResponse)] = "Sites",
         [typeof(SiteInfo)] = "Site",

@@ -86,6 +86,9 @@ public sealed class AlertRuleTests
         ["CheopsSiteReportedDown"] = (
             Well with { Replication = new() { Unreachable = [("Site4", "Site2")] } },
             "Site2 reports that Site4 is down"),
+        ["CheopsSiteLeftOut"] = (
+            Well with { Replication = new() { LeftOut = [new("Site1 & Site2", "Site2", Exclusion.Removed)] } },
+            "Site2 is left out of 1 group, since it is removed"),
         ["CheopsMemberAlerting"] = (
             With(Member(one => one.Alerts = [new("CheopsDiskFull", "its disk is full")])), "Site2 reports: its disk is full"),
         ["CheopsReplicaDiffers"] = (

@@ -107,9 +107,10 @@ internal static class ReplicaWarnings
     {
         var site = facts.Mesh.FirstOrDefault(known => known.Name == name);
         var (operation, queue) = (facts.Operation, facts.Backlog.Queue);
+        if (site is null) return $"not applied: {name} and this site are not in one mesh, so no change passes. Run 'cheops status'";
         if (site is not ({ IsSelf: true } or { State: SiteState.Up or SiteState.Draining }))
         {
-            var since = site?.HeardAt?.UtcDateTime.ToString(" '(last heard' yyyy-MM-dd HH:mm:ss 'UTC)'", CultureInfo.InvariantCulture);
+            var since = site.HeardAt?.UtcDateTime.ToString(" '(last heard' yyyy-MM-dd HH:mm:ss 'UTC)'", CultureInfo.InvariantCulture);
             return $"not applied yet: {name} is down{since} and gets the change when it is up";
         }
 
