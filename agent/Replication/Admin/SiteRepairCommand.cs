@@ -45,6 +45,8 @@ internal sealed class SiteRepairCommand(
 
         public bool WasMissing { get; set; }
 
+        public bool IsPostponed => Result.State == MendState.Postponed;
+
         public bool IsMended => Result.State is MendState.Mended or MendState.Incomplete;
     }
 
@@ -57,13 +59,17 @@ internal sealed class SiteRepairCommand(
         var all = name is null ? await ListAsync(site, service, problems) : [new(ItemOf(finder.Find(name, service), site))];
         progress.Expect(all.Count);
         progress.Enter(Phase.Checking);
-        await LookAsync(all, progress.IsUnlimited, IsOver, work => RunAsync(work, MendMode.Look));
+        await LookAsync(all, ReplicaChecks.ConcurrentChecksMax, progress.IsUnlimited, IsOver, work => RunAsync(work, MendMode.Look));
 
         progress.Enter(Phase.Sending, [site]);
         var left = all.Where(static work => work.Result.State != MendState.Right).OrderBy(static work => work.Item.Rank).ToList();
+        var ready = progress.IsUnlimited ? left.FindAll(static work => !work.IsPostponed) : [];
         for (var pass = 0; pass < PassesMax && left.Count > 0; pass++)
         {
-            await MendInOrderAsync(left.TakeWhile(_ => !IsOver()), site, work => RunAsync(work, MendMode.Command));
+            await MendInOrderAsync(left.TakeWhile(_ => !IsOver()), site, MendAsync);
+
+            // The first repair may take the site back into its group, and it then verifies its other replicas.
+            if (pass == 0) await LookAsync(ready.FindAll(static work => work.IsPostponed), atOnce: 1, waits: true, IsOver, MendAsync);
             if (left.RemoveAll(static work => work.IsMended || work.Result.State == MendState.Right) == 0) break;
         }
 
@@ -77,6 +83,8 @@ internal sealed class SiteRepairCommand(
         return ApiAnswer.Json(200, response, request);
 
         bool IsOver() => deadline.Token.IsCancellationRequested || progress.IsAbandoned;
+
+        Task MendAsync(Work work) => RunAsync(work, MendMode.Command);
 
         async Task RunAsync(Work work, MendMode mode)
         {
@@ -100,13 +108,13 @@ internal sealed class SiteRepairCommand(
     }
 
     // A site that has just come back verifies its replicas first. A person who waits has time for that, as long as it advances.
-    private async Task LookAsync(List<Work> all, bool waits, Func<bool> isOver, Func<Work, Task> look)
+    private async Task LookAsync(List<Work> all, int atOnce, bool waits, Func<bool> isOver, Func<Work, Task> look)
     {
         var (left, idle) = (all, 0);
         while (true)
         {
             var unseen = new ConcurrentQueue<Work>(left);
-            await Task.WhenAll(Enumerable.Range(0, ReplicaChecks.ConcurrentChecksMax).Select(async _ =>
+            await Task.WhenAll(Enumerable.Range(0, atOnce).Select(async _ =>
             {
                 while (!isOver() && unseen.TryDequeue(out var work)) await look(work);
             }));
@@ -190,8 +198,14 @@ internal sealed class SiteRepairCommand(
         if (away.Count > 0 && (all.Count == 0 || groups.All.Any(group => group.Sites.Contains(site) && !group.RemainingSites.Contains(site))
             || !groups.All.Any()))
             problems.Add($"{string.Join(", ", away.Take(3))} cannot be asked for replicants of {site} now");
+        if (all.Count == 0) problems.AddRange(RestrictionsOf(site, service));
         return [.. all.Values];
     }
+
+    // A restricted site is told of no replicants, which must not pass for having none to repair.
+    private IEnumerable<string> RestrictionsOf(string site, string service) => groups.All.Where(group => group.Sites.Contains(site))
+        .Select(group => context.Mesh.WhyNotWriter(service.Length > 0 ? service : null, context.Site, group.RemainingSites))
+        .OfType<string>().Distinct();
 
     private static SiteRepairResponse Describe(string site, List<Work> all, List<string> problems) => new()
     {

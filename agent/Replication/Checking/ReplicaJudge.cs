@@ -29,6 +29,9 @@ internal sealed record Judgement(Finding? Finding)
     /// <summary>The sites whose replicas were seen, or seen to be gone.</summary>
     public ImmutableArray<string> Compared { get; init; } = [];
 
+    /// <summary>The sites that are busy, or have said nothing of their replicas. No credential changes that.</summary>
+    public ImmutableArray<string> Unheard { get; init; } = [];
+
     /// <summary>The sites whose replicas are right; empty when that is not known.</summary>
     public ImmutableArray<string> Right { get; init; } = [];
 }
@@ -167,6 +170,7 @@ internal sealed class ReplicaJudge
                 looks, look => look.State == LookState.Busy && (verdict is null || group.BacklogOf(key).OpenAt(look.Site) == 0)),
             Verdict = verdict,
             Compared = [.. comparable.Select(static look => look.Site)],
+            Unheard = [.. looks.Where(static one => !one.IsComparable && one.State != LookState.Unreadable).Select(static one => one.Site)],
             Right = finding is { HasCulprit: false } ? [] : verdict?.Right ?? [],
         });
     }

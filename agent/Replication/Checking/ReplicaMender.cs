@@ -61,12 +61,14 @@ internal sealed class ReplicaMender(
     /// <summary>Most fields that a repair names. One of more has all fields repaired.</summary>
     private const int NamedFieldsMax = 128;
 
+    private readonly SiteRecovery _recovery = new(context, groups, index, outcomes, checks);
+
     /// <summary>Asks a site whether its new copy has got its own values again. It has them unless it has lost its data too.</summary>
     public Func<ReplicantRecord, string, Task<bool>> HasOwnValues { get; set; } = static (_, _) => Task.FromResult(false);
 
     public async Task<MendResult> MendAsync(ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
     {
-        var result = await MendByVerdictAsync(key, site, mode, cancellation);
+        var result = await _recovery.RunAsync(key, site, mode, () => MendByVerdictAsync(key, site, mode, cancellation), cancellation);
         return mode != MendMode.Automatic && result.State is MendState.Right or MendState.Mended or MendState.Unmended
             && index.Find(key) is { } record && groups.Find(record.Group) is { } group && group.BacklogOf(key).IsUnverifiedAt(site)
             ? await UndoGivenUpAsync(group, record, site, mode, cancellation) ?? result
@@ -175,6 +177,7 @@ internal sealed class ReplicaMender(
             return judgement.Right.IsEmpty ? new(MendState.Postponed, "no site with a right replica responds") : null;
         if (judgement.Compared.Contains(site) && judgement.Compared.Length > 1) return new(MendState.Right);
         if (context.ResourceOf(record) is { ExpiresIf.IsEmpty: false } || record.IsUnconfirmedAt(site)) return new(MendState.Right);
+        if (judgement.Unheard.Contains(site)) return new(MendState.Postponed, $"{site} is catching up, or its service does not respond");
         return context.IsUp(site) && record.LocalIds.Keys.Any(other => other != site && context.IsUp(other))
             ? new(MendState.Unmended, "the agents cannot read the resource: "
                 + "check that each site has a valid CHEOPS_SERVICE_CREDENTIAL, and a profile for its kind")

@@ -226,6 +226,14 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
             || (site == context.Site && record.HasLostIdentity(context));
     }
 
+    /// <summary>Compares another site's replica, whatever operations wait there.</summary>
+    public async Task<ReplicaObservation> ObserveAsync(ReplicantRecord record, string site, CancellationToken cancellation)
+    {
+        using var documents = context.Documents.OpenUnlessWithin();
+        var (described, _) = await DescribeAsync(record, withData: false, cancellation);
+        return (await probe.ObserveAsync(described, [site]))[0];
+    }
+
     // The reason is null where the content is read, and where this site's own state says why it is not.
     private async Task<(ContentProbe Probe, string? WhyUnread)> DescribeAsync(
         ReplicantRecord record, bool withData, CancellationToken cancellation)
