@@ -35,6 +35,9 @@ internal sealed record Judgement(Finding? Finding)
     /// <summary>The sites whose replicas were seen, or seen to be gone.</summary>
     public ImmutableArray<string> Compared { get; init; } = [];
 
+    /// <summary>The sites that are busy, or have said nothing of their replicas. No credential changes that.</summary>
+    public ImmutableArray<string> Unheard { get; init; } = [];
+
     /// <summary>The sites whose replicas are right; empty when that is not known.</summary>
     public ImmutableArray<string> Right { get; init; } = [];
 }
@@ -180,6 +183,7 @@ internal sealed class ReplicaJudge(
                 all, one => one.State == ObservedState.Busy && (verdict is null || group.BacklogOf(key).OpenAt(one.Site) == 0)),
             Verdict = verdict,
             Compared = [.. comparable.Select(static one => one.Site)],
+            Unheard = [.. from one in all where !one.IsComparable && one.State != ObservedState.Unreadable select one.Site],
             Right = finding is { HasCulprit: false } ? [] : verdict?.Right ?? [],
         };
     }

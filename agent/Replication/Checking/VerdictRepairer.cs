@@ -62,10 +62,11 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
     private readonly ReplicationContext _context = parts.Context;
     private readonly GroupRegistry _groups = parts.Groups;
     private readonly ResourceIndex _index = parts.Index;
+    private readonly SiteRecovery _recovery = new(parts.Context, parts.Groups, parts.Index, parts.Outcomes, parts.Comparison);
 
     public async Task<SiteRepairResult> RepairAsync(ReplicantKey key, string site, RepairMode mode, CancellationToken cancellation)
     {
-        var result = await RepairByVerdictAsync(key, site, mode, cancellation);
+        var result = await _recovery.RunAsync(key, site, mode, () => RepairByVerdictAsync(key, site, mode, cancellation), cancellation);
         return mode != RepairMode.Automatic && result.State is RepairState.Right or RepairState.Repaired or RepairState.Unrepaired
             && _index.Find(key) is { } record && _groups.Find(record.Group) is { } group && group.BacklogOf(key).IsUnverifiedAt(site)
             ? await UndoGivenUpAsync(group, record, site, mode, cancellation) ?? result
@@ -183,6 +184,7 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
             return judgement.Right.IsEmpty ? new(RepairState.Postponed, "no site with a right replica responds") : null;
         if (judgement.Compared.Contains(site) && judgement.Compared.Length > 1) return new(RepairState.Right);
         if (_context.ResourceOf(record) is { ExpiresIf.IsEmpty: false } || record.IsUnconfirmedAt(site)) return new(RepairState.Right);
+        if (judgement.Unheard.Contains(site)) return new(RepairState.Postponed, $"{site} is catching up, or its service does not respond");
         return _context.IsUp(site) && record.LocalIds.Keys.Any(other => other != site && _context.IsUp(other))
             ? new(RepairState.Unrepaired, "the agents cannot read the resource: "
                 + "check that each site has a valid CHEOPS_SERVICE_CREDENTIAL, and a profile for its kind")

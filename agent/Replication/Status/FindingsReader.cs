@@ -55,6 +55,7 @@ internal sealed class FindingsReader(
             Text = finding.Describe(),
             Commands = finding.CommandsFor(key),
             IsUndone = site == context.Site && checking.Automatic.IsUndone(key),
+            BehindAt = groups.Find(named.Group)?.BacklogOf(key).Failed.FirstOrDefault(Lapses.IsBehind)?.Origin ?? "",
         };
     }
 
