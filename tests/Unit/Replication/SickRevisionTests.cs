@@ -4,7 +4,6 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Merging.Records;
-using Cheops.Proto.Http;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
