@@ -66,8 +66,12 @@ internal sealed class Reconciler
         });
     }
 
-    /// <summary>Has a replica observed soon.</summary>
-    public void Observe(ReplicantKey key) => _queue.Add(ReconcileStep.Observe, key, pauseMs: 0);
+    /// <summary>Has a replica observed as soon as the pace allows.</summary>
+    public void Observe(ReplicantKey key)
+    {
+        _queue.Add(ReconcileStep.Observe, key, pauseMs: 0);
+        BeginDue();
+    }
 
     /// <summary>Has a replicant's sites compared after a pause. A comparison that waits already keeps its own.</summary>
     public void Compare(ReplicantKey key, int pauseMs = ReconcileRules.SuspicionMs, int putsOffForMs = 0)

@@ -23,6 +23,7 @@ namespace Cheops.Agent.Replication.Reconciliation;
 /// <remarks>
 /// Nothing is executed again: the service may have kept what its agent has lost. A replica that is known to have lapsed is behind unless a
 /// comparison shows it equal. Any other one is left alone unless two comparisons show it missing or different.
+/// <see cref="Lapses"/> reads the kind of a lapse from its reason, as released agents have worded it.
 /// </remarks>
 internal sealed class ReplicaVerifier
 {
