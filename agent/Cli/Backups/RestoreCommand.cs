@@ -39,9 +39,9 @@ internal static class RestoreCommand
             Afterwards:
               - Run 'systemctl enable --now cheops'. The agent gets its replicants from the other sites.
               - If the site had redirection, run 'systemctl enable --now cheops-redirect'.
-              - Resolve the operations that are in doubt.
               - The backup's invitations are closed. To use one, run 'cheops invites reopen SITE'.
               - If the application has lost its data too, run 'cheops replicants repair --site SITE --wait'.
+              - Resolve the operations that are still in doubt, and repeat the repair.
 
             An old backup may need more:
               - After 45 days, its certificates may have expired. If links stay down, run

@@ -99,9 +99,13 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
     {
         try
         {
-            var lacking = await parts.Outcomes.FinishAsync(request, await parts.Outcomes.RunAsync(request, cancellation), cancellation);
+            var first = await parts.Outcomes.RunAsync(request, cancellation);
+            var lacking = await parts.Outcomes.FinishAsync(request, first, cancellation);
+
+            // The source has changed since it was read, and the next attempt reads it again.
+            var isOvertaken = request.Trigger == RepairTrigger.Drift && first.Repair?.Decision == Decision.NotExecuted;
             if (lacking.Find(one => one.Site == request.Target || one.Site == _context.Site) is { } shortfall)
-                return shortfall.IsFinal
+                return shortfall.IsFinal && !isOvertaken
                     ? Refused(shortfall, finding, request.Record!)
                     : new(RepairState.Postponed, shortfall.Reason);
         }
@@ -217,14 +221,17 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
         // A new copy gets its own values again, unless its site has lost its data too. So does a replica whose own values were overwritten.
         if (own.Length > 0 && await parts.RestoreOwnValuesAt(record, site)) own = [];
         var after = await parts.Judge.JudgeBetweenChangesAsync(record.Key);
-        if (after is { IsPostponed: false, Finding: { } left } && left.Sites.Contains(site))
+
+        // The finding stands until the site is compared again, which a client's next change may prevent.
+        var isUncompared = after.IsPostponed || (after.Unheard.Contains(site) && after.Finding?.Sites.Contains(site) == true);
+        if (!isUncompared && after is { Finding: { } left } && left.Sites.Contains(site))
             return new(
                 RepairState.Unrepaired, $"the resource still {left.Describe()}. A repair cannot fix the difference: "
                     + "write the resource again with a client");
         var isCopied = !found.Missing.IsEmpty;
         if (Uncopied(record, site, isCopied, own) is { } uncopied)
             return new(RepairState.Incomplete, $"the replica was copied without {uncopied}");
-        if (after.IsPostponed)
+        if (isUncompared)
             return new(RepairState.Postponed, "the replica was written, but cannot be compared now: run the command again");
         var runs = _context.ResourceOf(record) is { SucceededIf.IsEmpty: false } ? ", and runs again there" : "";
         return new(RepairState.Repaired, isCopied ? $"the replica was missing{runs}" : $"the replica was wrong in {found.Fields}");
