@@ -25,6 +25,9 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
 
     private readonly byte[] _salt = OperationEffect.SaltOf(operation);
 
+    /// <summary>Whether some replica may have a change that was given up. Another result is then no value that a service has made.</summary>
+    public bool IsUnverified { get; init; }
+
     /// <summary>The effect, and the baseline with it. Fields that had drifted stay so, unless the request has set them.</summary>
     /// <param name="before">The replica before the operation.</param>
     /// <param name="drifted">The names of the fields that had left the baseline by then.</param>
@@ -135,7 +138,8 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
 
         var isAlteredHere = hash != 0 && hash != field.Before && (watched is null || (hasMoved && !watched.Value.Has(WatchMarks.Lacking)));
         var isAlteredThere = field.After != 0 && field.After != field.Before;
-        return field.Role == EffectRole.Named && isAlteredHere && isAlteredThere ? WatchMarks.Unshared : WatchMarks.Lacking;
+        var isOwn = field.Role == EffectRole.Named && isAlteredHere && isAlteredThere && !IsUnverified;
+        return isOwn ? WatchMarks.Unshared : WatchMarks.Lacking;
     }
 
     // What only this site's service has filled into a new resource, or into a new element of a list, is no addition.

@@ -162,6 +162,7 @@ internal sealed class AttemptRunner(
                 return AttemptResult.RetryAfterPredecessor;
             case ReplyKind.Responded when reply.Response!.Status < 500 && !isRepetition:
                 return new(await identity.ExplainRefusalAsync(job, reply.Response, isFinal: true, cancellation)
+                    ?? ExplainByGivenUpDeletion(job, reply.Response)
                     ?? await resolver.ResolveConflictAsync(job, reply.Response, job.MayBeExecuted, cancellation)
                     ?? ExecutionOutcome.Refused(reply.Response));
         }
@@ -175,6 +176,15 @@ internal sealed class AttemptRunner(
 
         return DecideOrRetry(attempt with { Job = job }, reply, outcome);
     }
+
+    // The service's 404 would tell a client that repeats its deletion that the resource is gone, while the other sites keep it.
+    private ExecutionOutcome? ExplainByGivenUpDeletion(ExecutionJob job, BufferedResponse refusal) => refusal.Status is 404 or 410
+        && job.GivenUp.FirstOrDefault(one => one.Kind == OperationKind.Delete && one.IsUnverifiedAt(context.Site)) is { } deletion
+            ? ExecutionOutcome.Without(
+                OutcomeKind.NotExecuted,
+                409,
+                $"the given-up operation {deletion.Id} may have deleted the replica at {context.Site} alone. Retry at another site")
+            : null;
 
     private AttemptResult DecideOrRetry(Attempt attempt, ServiceReply reply, ExecutionOutcome outcome)
     {
@@ -345,7 +355,7 @@ internal sealed class AttemptRunner(
         await TransientRefusals.NoteAsync(journal, job, refusal);
         if (mayPass && !isRepetition) return null;
         if (refusal.Status == 409 && await identity.IsPredecessorTerminatingAsync(job, cancellation)) return null;
-        if (refusal.Status is 400 or 409 && await readiness.IsBusyAsync(job, cancellation)) return null;
+        if (refusal.Status is 400 or 409 && (await readiness.IsBusyAsync(job, cancellation) ?? !isLasting)) return null;
         if (refusal.Status == 409 && await conflicts.ResolveAsync(job, cancellation) is { } adopted) return adopted;
 
         // A conflict of revisions is no sign that the service has had the request before.

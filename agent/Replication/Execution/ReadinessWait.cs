@@ -27,12 +27,15 @@ internal sealed class ReadinessWait(ReplicationContext context, JobReader replic
         return result.Outcome is { Kind: OutcomeKind.Done } done ? await CheckAsync(attempt, done) ?? result : result;
     }
 
-    /// <summary>Whether the service is still working on the resource, so that its refusal will pass.</summary>
-    public async Task<bool> IsBusyAsync(ExecutionJob job, CancellationToken cancellation) =>
-        job.Operation.Kind != OperationKind.Create
-        && job.Operation.ResourceProfile?.Rest is { } rules
-        && (await replicas.ReadItemAsync(job, cancellation)).Response is { Status: 200 } item
-        && ResourceReadiness.Of(rules, item.Body).Kind == ReadinessKind.Busy;
+    /// <summary>Whether the service is still working on the resource, so that its refusal will pass. Null if the read fails.</summary>
+    public async Task<bool?> IsBusyAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        if (job.Operation is not { Kind: not OperationKind.Create, ResourceProfile.Rest: { } rules }) return false;
+        var item = (await replicas.ReadItemAsync(job, cancellation)).Response;
+        return item is null || ServiceStatus.IsTransient(item.Status)
+            ? null
+            : item.Status == 200 && ResourceReadiness.Of(rules, item.Body).Kind == ReadinessKind.Busy;
+    }
 
     // A person retries a create whose resource was made here and then failed. The resource may have been mended since.
     private ExecutionOutcome? CreatedBefore(ExecutionJob job) =>

@@ -503,7 +503,10 @@ internal sealed class EffectCheck(
     }
 
     private static EffectRules RulesFor(Result result, Baseline baseline) =>
-        new(baseline, result.After.Fields ?? ReplicaFields.None, result.Written, result.Operation.Id);
+        new(baseline, result.After.Fields ?? ReplicaFields.None, result.Written, result.Operation.Id)
+        {
+            IsUnverified = result.Job.GivenUp.Count > 0,
+        };
 
     // What a read shows otherwise belongs to the response, and not to the resource.
     private static IEnumerable<Leaf> IssuedIn(Result result)

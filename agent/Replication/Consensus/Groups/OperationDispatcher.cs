@@ -475,6 +475,7 @@ internal sealed class OperationDispatcher
                     IsParentAwaited = isParentAwaited,
                     IsConfirmed = dispatcher._retried.ContainsKey(state.Id),
                     MayGiveUp = mayGiveUp,
+                    GivenUp = [.. now.FailedOf(state.Key).Select(static failed => failed.View).Where(static failed => failed.IsGivenUp)],
                     BodyHolders = state.Sites.RemoveAll(now.Removed.ContainsKey),
 
                     // After a person's retry the journal is complete again.

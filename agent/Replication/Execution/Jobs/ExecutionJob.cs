@@ -43,6 +43,9 @@ internal sealed record ExecutionJob(
     /// <summary>Whether a doubt of this deciding site holds up no later change, so that it need not keep trying to end it.</summary>
     public bool MayGiveUp { get; init; }
 
+    /// <summary>The replicant's changes that were given up, and that some replica may have.</summary>
+    public IReadOnlyList<OperationView> GivenUp { get; init; } = [];
+
     /// <summary>Whether a person has allowed the site's own credential, should the user's be refused.</summary>
     public bool MayUseSiteCredential { get; init; }
 

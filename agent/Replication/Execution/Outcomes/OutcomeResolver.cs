@@ -20,6 +20,10 @@ internal sealed class OutcomeResolver(
     OutcomeBuilder outcomes,
     Journal journal)
 {
+    // The reason outlasts a skip, after which nothing else shows that the site may have executed the operation.
+    private static ExecutionOutcome Unanswered =>
+        ExecutionOutcome.InDoubt("the service did not respond, and no read shows whether the operation was executed");
+
     /// <summary>Resolves an operation that may have been executed, before it is sent again.</summary>
     /// <returns>Its outcome; null when it is safe to send.</returns>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
@@ -65,8 +69,7 @@ internal sealed class OutcomeResolver(
             ExecutionOutcome.InDoubt("this site has lost its data, and no read shows whether the operation was executed"),
         null => null,
         { } note when ServiceStatus.IsUnprocessed(note.Status) => null,
-        { Status: 0 } =>
-            ExecutionOutcome.InDoubt("the service did not respond, and no read shows whether the operation was executed"),
+        { Status: 0 } => Unanswered,
         { } note => ExecutionOutcome.Without(
             ServiceStatus.IsRefusal(note.Status) ? OutcomeKind.Refused : OutcomeKind.InDoubt,
             note.Status,
@@ -93,7 +96,8 @@ internal sealed class OutcomeResolver(
             true => await outcomes.DoneAsync(job, evidence),
             false when response is not null => ExecutionOutcome.Refused(response),
             false => ExecutionOutcome.Without(OutcomeKind.NotExecuted, 502, reply.Detail),
-            null => new(OutcomeKind.InDoubt, new ServiceResult(response?.Status ?? 0, "", Excerpts.Of(response)), "", response),
+            null when response is null => Unanswered,
+            null => new(OutcomeKind.InDoubt, new ServiceResult(response.Status, "", Excerpts.Of(response)), "", response),
         };
     }
 
