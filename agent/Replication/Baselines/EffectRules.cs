@@ -25,7 +25,7 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
 
     private readonly byte[] _salt = OperationEffect.SaltOf(operation);
 
-    /// <summary>Whether some replica may have a change that was given up. Another result is then no value that a service has made.</summary>
+    /// <summary>Whether a replica may have a change that was given up, which would explain a differing result.</summary>
     public bool IsUnverified { get; init; }
 
     /// <summary>The effect, and the baseline with it. Fields that had drifted stay so, unless the request has set them.</summary>
@@ -73,7 +73,7 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         foreach (var field in fields)
         {
             var path = after.PathOf(field.Name) ?? written.Paths.FirstOrDefault(named => FieldNames.Of(named) == field.Name);
-            var marks = MarksFor(field, hashes[field.Name], moved.Contains(field.Name));
+            var marks = MarksFor(field, hashes[field.Name], moved.Contains(field.Name), isFolded: path is not null && after[path] is null);
             renewals.Add(new(field.Name, path, marks | WatchMarks.Latest));
             if (marks == WatchMarks.Lacking) differing.Add(path ?? "");
             else if (marks == WatchMarks.Unshared && field.Role == EffectRole.Named && field.Before != field.After) own.Add(path ?? "");
@@ -128,7 +128,7 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         return written.AreKnown || before.All.Count == 0 ? EffectRole.Filled : EffectRole.Named;
     }
 
-    private WatchMarks MarksFor(EffectField field, uint hash, bool hasMoved)
+    private WatchMarks MarksFor(EffectField field, uint hash, bool hasMoved, bool isFolded)
     {
         if (hash == field.After) return WatchMarks.None;
         var watched = baseline.Find(field.Name);
@@ -138,7 +138,10 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
 
         var isAlteredHere = hash != 0 && hash != field.Before && (watched is null || (hasMoved && !watched.Value.Has(WatchMarks.Lacking)));
         var isAlteredThere = field.After != 0 && field.After != field.Before;
-        var isOwn = field.Role == EffectRole.Named && isAlteredHere && isAlteredThere && !IsUnverified;
+
+        // A parent that fields are folded into has more than the request has named, and any of that may have drifted before.
+        var mayHaveDrifted = IsUnverified || (isFolded && field.Before != 0);
+        var isOwn = field.Role == EffectRole.Named && isAlteredHere && isAlteredThere && !mayHaveDrifted;
         return isOwn ? WatchMarks.Unshared : WatchMarks.Lacking;
     }
 

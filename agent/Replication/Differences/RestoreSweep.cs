@@ -43,11 +43,13 @@ internal sealed class RestoreSweep(DifferenceParts parts, OwnFieldKeeper keeper,
         var (hasEnded, hasAsked) = (false, false);
         foreach (var (key, createdBy) in _restored.Awaited)
         {
-            if (parts.Table.Find(RestoredFields.StandInFor(key, createdBy)) is { Fields.Count: > 0 })
+            if (parts.Table.Find(RestoredFields.StandInFor(key, createdBy)) is { Fields.Count: > 0 } saved)
             {
-                if (parts.Index.Find(key) is not { } record || record.CreatedBy != createdBy || !IsAtRest(record)) continue;
+                if (parts.Index.Find(key) is not { } record) continue;
+                var isOfFleet = record.Operator == Operation.OfFleet;
+                if (!isOfFleet && (record.CreatedBy != createdBy || !IsAtRest(record))) continue;
                 hasAsked = true;
-                if (!await TryUpdateAsync(record)) continue;
+                if (!await (isOfFleet ? TryWriteAgainAsync(record, saved) : TryUpdateAsync(record))) continue;
             }
 
             _restored.End(key);
@@ -101,6 +103,28 @@ internal sealed class RestoreSweep(DifferenceParts parts, OwnFieldKeeper keeper,
             await parts.SaveAsync(record, fields, isOverwritten: isLacking);
             if (isLacking) await keeper.SettleAsync(record, user, fields);
             return updated is not null && await TryReportResetAsync(record, fields);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The next round tries again.
+            return false;
+        }
+    }
+
+    // Each site makes a fleet's resource anew from the edition, under another id. So the replica shows the common values, and no other
+    // site knows more.
+    private async Task<bool> TryWriteAgainAsync(ReplicantRecord record, DifferenceEntry saved)
+    {
+        try
+        {
+            using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
+            var user = parts.Documents.AsOperator(record);
+            if ((await parts.Documents.ReadAsync(record, user)).Document?.Json is null) return false;
+            if (parts.Table.Find(RestoredFields.StandInFor(saved.Key, saved.CreatedBy)) != saved) return false;
+
+            await parts.SaveAsync(record, saved.Fields, isOverwritten: true);
+            await keeper.SettleAsync(record, user, saved.Fields);
+            return true;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {

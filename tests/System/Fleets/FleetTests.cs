@@ -89,6 +89,31 @@ public sealed class FleetTests : Chain
             "cheops fleets take till", await ExpectAsync(503, spare, "PATCH", Tea, Till, """{"price":3}"""), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task ARestoredShopGetsItsOwnValueBack(bool losesService)
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1,"stock":1}""");
+        await UntilFleetAsync(Office, "the shop has it", fleet => (int?)fleet["waves"]?[0]?["ready"] == 1);
+        await ExpectAsync(200, Office, "PATCH", Tea, "only(shop-1)", """{"price":9}""");
+        var backup = Path.Combine(shop.Directory, "shop.backup");
+        await RunAsync(shop, "backup", backup);
+
+        await shop.KillAsync();
+        await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"price":2,"stock":2}""");
+        Directory.Delete(shop.Environment()["CHEOPS_DATA"], recursive: true);
+        if (losesService) At(shop).Things.Clear();
+        await RunAsync(shop, "restore", backup);
+        await shop.StartAsync();
+        await UntilAsync("the shop has both", () => (At(shop)[Tea, "price"], At(shop)[Tea, "stock"]) == ("9", "2"));
+
+        // The common value is the edition's, and not the backup's.
+        await RunAsync(shop, "replicants", "reset", Tea);
+        Assert.Equal("2", At(shop)[Tea, "price"]);
+    }
+
     [Fact]
     public async Task AFailingCanaryHaltsAndWhatAShopHasOrLosesWaitsForARepair()
     {

@@ -119,9 +119,10 @@ public sealed class AtRestTests : IDisposable
 
     // Cinder says 400.
     [Theory]
-    [InlineData(409)]
-    [InlineData(400)]
-    public async Task Asks_again_what_was_refused_while_something_else_was_under_way(int status)
+    [InlineData(409, false)]
+    [InlineData(400, false)]
+    [InlineData(409, true)]
+    public async Task Asks_again_what_was_refused_while_something_else_was_under_way(int status, bool failsFirstRead)
     {
         var create = Create();
         var stop = create.Operation with
@@ -134,8 +135,9 @@ public sealed class AtRestTests : IDisposable
         };
         var task = _bench.TaskOf(stop, decides: false, mayBeExecuted: false);
         var course = _bench.Begin(task);
-        _shop.Refuses = status;
+        (_shop.Refuses, _shop.FailsReadsAfterRefusal) = (status, failsFirstRead);
         Assert.Null((await _bench.TryAsync(task, course)).Outcome);
+        _shop.FailsReadsAfterRefusal = false;
         _bench.Time.Advance(TimeSpan.FromMilliseconds(2 * Bounds.FollowRefusedMs));
         Assert.Null((await _bench.TryAsync(task, course)).Outcome);
         _shop.Status = "READY";
@@ -145,7 +147,11 @@ public sealed class AtRestTests : IDisposable
     /// <summary>Makes machines, and takes its time.</summary>
     private sealed class Shop : IReplicaService
     {
+        private bool _hasRefused;
+
         public int Made { get; private set; }
+
+        public bool FailsReadsAfterRefusal { get; set; }
 
         public string Status { get; set; } = "MAKING";
 
@@ -162,6 +168,7 @@ public sealed class AtRestTests : IDisposable
             var isList = Encoding.ASCII.GetString(send.Target.Span) == "/v1/machines";
             var (status, body) = (send.Method, isList) switch
             {
+                ("GET", _) when FailsReadsAfterRefusal && _hasRefused => (500, "{}"),
                 ("GET", true) => (200, FailsAfterMaking && Made > 0 ? """{"machines":[{"id":1003,"name":"a"}]}""" : """{"machines":[]}"""),
                 ("GET", false) => (200, $$"""{"id":1003,"name":"a","status":"{{Status}}","why":"no room"}"""),
                 _ when Refuses > 0 => (Refuses, "{}"),
@@ -169,6 +176,7 @@ public sealed class AtRestTests : IDisposable
                 _ => (202, """{"id":1003}"""),
             };
             if (send.Method == "POST") Made++;
+            _hasRefused |= status == Refuses;
             return Task.FromResult(
                 new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.UTF8.GetBytes(body)), ""));
         }

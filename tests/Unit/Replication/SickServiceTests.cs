@@ -110,6 +110,40 @@ public sealed class SickServiceTests : CommandedSites
         Assert.Equal("2, 2, 2", Seen("price"));
     }
 
+    [Fact]
+    public async Task A_repeated_deletion_gets_no_404_from_the_only_site_that_has_executed_the_first()
+    {
+        await StockAsync("&");
+        Sick.Instead = (method, path) => method == "GET" && path == Tea && Sick[Tea] is null ? 500 : null;
+        var id = await DoubtAsync(executes: true, "DELETE", body: "");
+
+        // Another site would decide for a service that has just failed.
+        await WithinAsync(10_000, "Site1", "POST", "/v1/products", "{'id':'milk'}");
+        await Sites.PassAsync(60_000);
+
+        var again = await WithinAsync(10_000, "Site2", "DELETE", Tea);
+
+        Assert.Equal((409, "1, none, 1"), (PairOfSites.StatusOf(again), Seen("price")));
+        Assert.Contains(id, again.Content, StringComparison.Ordinal);
+        Assert.Equal(204, PairOfSites.StatusOf(await WithinAsync(10_000, "Site1", "DELETE", Tea)));
+    }
+
+    [Fact]
+    public async Task A_skipped_doubt_still_says_that_the_service_has_not_responded()
+    {
+        await StockAsync("&");
+        var service = Sites["Site2"].Services["shop"];
+        Sites["Site2"].Services["shop"] = asked => asked.FirstLine is ['G', ..] ? service(asked) : Task.FromResult<string?>(null);
+        var id = (await WithinAsync(10_000, "Site2", "POST", $"{Tea}/move", "{'colour':'red'}")).Field("Cheops-Operation");
+        Sites["Site2"].Services["shop"] = service;
+        await WithinAsync(10_000, "Site1", "PATCH", Tea, "{'price':3}");
+
+        var (_, skipped) = await ApiAsync(HttpMethod.Post, $"operations/{id}/skip", "Site2");
+
+        Assert.Equal("givenUp: skipped, skipped, skipped", await StateOfAsync(id!));
+        Assert.Contains("did not respond", $"{skipped["sites"]!["Site2"]!["answer"]}", StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("done")]
     [InlineData("retry")]

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Settings;
 using Cheops.Tests.Unit.Collaboration;
@@ -17,6 +18,8 @@ public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items",
     public static TheoryData<string, string> OperatorsAndSites { get; } = With("Site1", "Site3");
 
     public static TheoryData<string, string> OperatorsAndChanges { get; } = With("patches", "sales");
+
+    public static TheoryData<string, string> OperatorsAndFieldCounts { get; } = With("40", "68");
 
     [Theory]
     [MemberData(nameof(OperatorsAndSites))]
@@ -46,6 +49,21 @@ public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items",
         At("Site2").Items["tea"]["color"] = "blue";
         await AssertRepairedAsync("Site2", "color", "7 7 7");
         Assert.Equal("red", (string?)At("Site2").Items["tea"]["color"]);
+    }
+
+    [Theory]
+    [MemberData(nameof(OperatorsAndFieldCounts))]
+    public async Task Drift_outlasts_the_folding_of_many_fields(string by, string fieldsBefore)
+    {
+        await StockAsync(by);
+        for (var field = 0; field < Baseline.FieldsMax + 8; field++)
+        {
+            if ($"{field}" == fieldsBefore) At("Site3").Items["tea"]["price"] = 666;
+            AssertStatus(200, await SendAsync("PATCH", Tea, $"{{'f{field}':1}}"));
+        }
+
+        await Sites.PassAsync(RoundMs);
+        AssertFindings($"Site3 wrong {Tea} price");
     }
 
     [Theory]
