@@ -14,6 +14,10 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
     public const string Missing = "is missing";
 
     private readonly HashSet<string> _suspects = new(StringComparer.Ordinal);
+
+    // A crash may have set their baselines back to a state that the service has too.
+    private readonly HashSet<string> _uncomparedSinceStart = new(StringComparer.Ordinal);
+
     private readonly RepairBudget _budget = new(Edition.EntriesMax, parts.Time);
 
     /// <summary>What is wrong with each resource that has drifted.</summary>
@@ -21,11 +25,22 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         fleet.Holdings.All.Where(static held => held is { Finding.Length: > 0, State: not HoldingState.Failed })
             .Select(static held => $"{held.Entry.Address} {held.Finding}");
 
+    /// <summary>Has each resource compared at its next observation, whatever that shows.</summary>
+    public void Start()
+    {
+        lock (_suspects) _uncomparedSinceStart.UnionWith(Comparable.Select(static held => held.Entry.Address));
+    }
+
     /// <summary>Takes the result of an observation. A resource with a finding is compared also when it is as its baseline has it.</summary>
     public void Notice(string address, bool isSuspect)
     {
-        if (fleet.Holdings.At(address) is not { } held || held.Entry.Is(EntryMarks.Run) || (!isSuspect && held.Finding.Length == 0)) return;
-        lock (_suspects) _suspects.Add(address);
+        if (fleet.Holdings.At(address) is not { } held || held.Entry.Is(EntryMarks.Run)) return;
+        lock (_suspects)
+        {
+            if (!isSuspect && held.Finding.Length == 0 && !_uncomparedSinceStart.Contains(address)) return;
+            _suspects.Add(address);
+        }
+
         fleet.Follower.Chore.Enqueue();
     }
 
@@ -64,6 +79,7 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             var result = await parts.Resources.CompareAsync(fleet.Head, held, content);
             if (result.State == StepState.Waiting) continue;
 
+            lock (_suspects) _uncomparedSinceStart.Remove(held.Entry.Address);
             parts.Resources.BeginRepair(held, out var cause)?.Dispose();
             var finding = FindingOn(held, result, cause);
             var repairs = finding.Length > 0 && cause.Length == 0 && (isNewEdition

@@ -155,7 +155,16 @@ internal sealed class FleetCommands(FleetSite site)
     {
         List<Fleet> own = [.. FleetsAt(Parts.Site, service)];
         foreach (var fleet in own) await fleet.Follower.RepairAsync();
-        return [.. own.Select(fleet => FleetInfos.Here(Parts, fleet))];
+
+        FleetInfo[] repaired = [.. own.Select(fleet => FleetInfos.Here(Parts, fleet))];
+        foreach (var (fleet, info) in own.Zip(repaired))
+        {
+            // No repair writes a field that no user has set.
+            if (fleet.Follower.Progress.State == FollowState.Ready && await fleet.Follower.Drift.CheckWholeAsync() is { } left)
+                info.Here?.Detail = left;
+        }
+
+        return repaired;
     }
 
     /// <summary>Compares this site's resources of its fleets, or of those of one service, with their editions.</summary>

@@ -43,6 +43,7 @@ internal sealed class Follower
     public void Start()
     {
         if (_fleet.HoldsPaths) Claim(areStale: false);
+        Drift.Start();
 
         // A holding is marked as stale before its change is sent. Only the progress tells of a deletion.
         foreach (var held in _fleet.Holdings.All.Where(one => one.Exists && (one.IsStale || Progress.State == FollowState.Working)))

@@ -115,7 +115,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var creates = new RunningCreates(context, Index);
         var others = new OtherReplicants(context, groups, Index);
         (BroadWrites, var reach) = (new(context, Index.Notes, parts.Files), new WriteReach(Index, parts.Time));
-        var effects = new EffectCheck(context, groups, Index.Notes, instance, requests, viewer, activity, creates, BroadWrites, reach);
+        var writeObserver = new WriteObserver(context, Index.Notes, instance, requests, viewer);
+        var effects = new EffectCheck(context, groups, Index.Notes, instance, writeObserver, viewer, activity, creates, BroadWrites, reach);
         var shared = new ProtocolParts
         {
             Context = context,
@@ -159,8 +160,9 @@ internal sealed class SiteReplication : IAsyncDisposable
         var outcomes = new RepairOutcomes(context, Index, repairs);
         var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);
         Fleets = new SiteFleets(
-            shared, parts.Fleets, new(context, instance, requests, variants), sender, viewer, BroadWrites, parts.DriftOf,
+            shared, parts.Fleets, new(context, instance, requests, variants), sender, writeObserver, BroadWrites, parts.DriftOf,
             line => parts.Warn("Fleet", line), hasBegunEmpty: parts.NoteReported is not null, isCopy: parts.MergeStorage.IsCopy);
+        var divider = new ShareDivider(context, groups, instance.Operations);
         Checking = new(new()
         {
             Context = context,
@@ -168,6 +170,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Index = Index,
             Instance = instance,
             Observer = observer,
+            Probe = probe,
             VerdictCalls = verdictCalls,
             Judge = judge,
             Comparison = comparison,
@@ -178,6 +181,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Reach = reach,
             Editions = Fleets,
             RestoreOwnValuesAt = restoreCalls.HasOwnValuesAsync,
+            RestoreShare = divider.RestoreAsync,
             RefusalSteps =
             [
                 new FailedReplicaRetrier(context, groups, Index, changes, repairs, instance.Origins),
@@ -188,7 +192,6 @@ internal sealed class SiteReplication : IAsyncDisposable
         var triggers = new DriftTriggers(context, Index, instance, viewer, parts.DriftOf);
 
         // Operators and reads.
-        var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         _current = new CurrentReplicas(context, Protocol, Index, Ids);
         var policies = new OperatorPolicies(
@@ -275,7 +278,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Blobs = parts.Blobs,
             Versions = versions,
             RouteOnly = new OnlyRouting(context, groups, versions, policies),
-            ChangeOnly = new OnlyWrites(differences, differenceCalls),
+            ChangeOnly = new OnlyWrites(differences, differenceCalls, writeObserver),
             SpareOwnFields = new CommonWrites(differences, dryRuns),
             Policies = policies,
         };
@@ -303,7 +306,6 @@ internal sealed class SiteReplication : IAsyncDisposable
             driver.Tick,
             differenceCalls.Tick,
             new RestoreSweep(differences, keeper, restoreCalls).Tick,
-            new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             new IdentityRenewal(context, groups, Index, instance, probe).Tick,
             BroadWrites.Tick,
             triggers.Tick,

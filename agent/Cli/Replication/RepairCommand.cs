@@ -96,9 +96,12 @@ internal static class RepairCommand
         return $"{site}{others}: {Number(result.Checked)} checked, {Number(result.Repaired)} repaired{left}\n";
     }
 
-    private static string FleetText(FleetSiteInfo? here) => here?.State == "ready"
-        ? $"in sync with edition {here.Edition} after the repair"
-        : Text($"{here?.State} {here?.Detail}".Trim());
+    private static string FleetText(FleetSiteInfo? here) => here switch
+    {
+        { State: "ready", Detail.Length: > 0 } => $"has edition {here.Edition} after the repair, but {Text(here.Detail)}",
+        { State: "ready" } => $"in sync with edition {here.Edition} after the repair",
+        _ => Text($"{here?.State} {here?.Detail}".Trim()),
+    };
 
     private static int FailOrOlder(Invocation invocation, ApiReply reply) =>
         reply.TryRead<ErrorResponse>() is { Type: "urn:cheops:problem:not-found" }

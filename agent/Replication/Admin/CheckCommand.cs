@@ -85,19 +85,19 @@ internal sealed class CheckCommand(
         if (count > 0) response.Unlisted = (response.Unlisted ?? 0) + count;
     }
 
-    // Only a verdict knows which site is wrong. Where all fields are equal, it can only end a finding, or find a lost own value.
+    // Only a verdict knows which site is wrong. Where all fields are equal, it can only end a finding, or find what that
+    // comparison ignores: an own value, or a time in a user's file.
     private async Task<Result> JudgeAsync(ReplicantRecord record, ImmutableArray<ReplicaCheck> sites, CancellationToken cancellation)
     {
         await checking.GivenUp.VerifyAsync(record, cancellation).IgnoringErrors();
         var finding = index.Notes.FindingOn(record);
         var isEqual = sites.All(static check => check.State == ReplicaState.Same)
-            && context.ResourceOf(record) is not { Copy.Refused.Length: > 0 } && index.Differences.Find(record) is null;
+            && context.ResourceOf(record) is not { Copy.Refused.Length: > 0 } && index.Differences.Find(record) is null
+            && !index.Notes.Of(record).Has(NoteMarks.AsWritten);
         if (!cancellation.IsCancellationRequested && (finding is not null || !isEqual))
             finding = (await checking.Judge.JudgeAsync(record.Key)).Finding;
-        return new(record, [.. sites.Select(check => Qualified(record, ReplicaCheck.ByVerdict(check.Site, check, finding, context.Site)!))])
-        {
-            Finding = finding,
-        };
+        var states = sites.Select(check => Qualified(record, ReplicaStatus.Of(check.Site, check, finding, context.Site)!));
+        return new(record, [.. states]) { Finding = finding };
     }
 
     private ReplicaCheck Qualified(ReplicantRecord record, ReplicaCheck check) =>

@@ -32,6 +32,12 @@ internal sealed class SiteRepairCommand(
     /// <summary>Most rounds without progress, a second apart, before replicas are reported as postponed.</summary>
     private const int IdleRoundsMax = 20;
 
+    /// <summary>How long a repair holds up the next one. Its service may take minutes, or wait for a person.</summary>
+    private const int StalledMs = 10_000;
+
+    /// <summary>Most repairs that go on beside later ones.</summary>
+    private const int StalledMax = 8;
+
     private sealed class Work(RepairItem item)
     {
         private static readonly SiteRepairResult None = new(RepairState.Postponed, "");
@@ -127,18 +133,26 @@ internal sealed class SiteRepairCommand(
         }
     }
 
-    private static async Task RepairInOrderAsync(IEnumerable<Work> left, string site, Func<Work, Task> repair)
+    private async Task RepairInOrderAsync(IEnumerable<Work> left, string site, Func<Work, Task> repair)
     {
         var lacking = new Dictionary<(string Service, string Path), ReplicantKey>();
+        var stalled = new List<Task>();
         foreach (var work in left)
         {
-            var key = work.Item.Key;
+            var (key, repairing) = (work.Item.Key, Task.CompletedTask);
             if (LackingParentOf(key) is { } parent)
                 work.Result = new(RepairState.Unrepaired, $"the resource belongs in {parent.DisplayPath()}, which {site} lacks");
             else
-                await repair(work);
-            if (work is { WasMissing: true, Result.State: RepairState.Unrepaired }) lacking[(key.Service, key.ItemPath())] = key;
+                await (repairing = repair(work)).OrCancelled(TimeSpan.FromMilliseconds(StalledMs), context.Time, context.Closing).Ended();
+
+            if (work.WasMissing && (work.Result.State == RepairState.Unrepaired || !repairing.IsCompleted))
+                lacking[(key.Service, key.ItemPath())] = key;
+            if (!repairing.IsCompletedSuccessfully) stalled.Add(repairing);
+            stalled.RemoveAll(static one => one.IsCompletedSuccessfully);
+            if (stalled.Count > StalledMax || stalled.Exists(static one => one.IsCompleted)) await await Task.WhenAny(stalled);
         }
+
+        await Task.WhenAll(stalled);
 
         ReplicantKey? LackingParentOf(ReplicantKey key)
         {

@@ -28,6 +28,9 @@ internal enum WatchMarks : byte
     /// In a <see cref="SiteObservation"/> only: the log vouches for <see cref="Moved"/>, or its absence (<see cref="LoggedFields"/>).
     /// </summary>
     Certain = 32,
+
+    /// <summary>In a <see cref="SiteObservation"/> only: it is one of the <see cref="ExactValues"/>.</summary>
+    Exact = 64,
 }
 
 /// <summary>A field of a baseline: its name, and the keyed hash of the values at and below it.</summary>

@@ -64,6 +64,8 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
     /// <summary>The names of this site's own fields that have lost their values. They count as moved, whatever a baseline has.</summary>
     public IReadOnlyCollection<uint> Overwritten { get; private init; } = [];
 
+    public ExactValues Exact { get; init; } = ExactValues.None;
+
     public IReadOnlyCollection<Leaf> All => _leaves.Values;
 
     /// <summary>The names of the values that are a controller's, or are ignored for another reason. Their change is no drift.</summary>
@@ -117,7 +119,11 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
 
     /// <summary>The same read, in which some values are exempt.</summary>
     public ReplicaFields Exempting(HashSet<string> paths) =>
-        new(All.Where(leaf => !paths.Contains(leaf.Path)), () => [.. Exempt, .. paths.Select(FieldNames.Of)]) { AreAllUsers = AreAllUsers };
+        new(All.Where(leaf => !paths.Contains(leaf.Path)), () => [.. Exempt, .. paths.Select(FieldNames.Of)])
+        {
+            AreAllUsers = AreAllUsers,
+            Exact = Exact,
+        };
 
     /// <summary>The same read, in which some own fields differ from every other site's. Their values stay at this site.</summary>
     public ReplicaFields WithOverwritten(List<string> paths, string site)
@@ -126,6 +132,7 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
         return new(All.Where(leaf => !paths.Exists(path => FieldPointer.Overlap(leaf.Path, path))).Concat(marks), () => Exempt)
         {
             AreAllUsers = AreAllUsers,
+            Exact = Exact,
             Overwritten = paths.ConvertAll(FieldNames.Of),
         };
     }
@@ -133,7 +140,8 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
     /// <summary>The first of some paths, for a person.</summary>
     public static string Display(IEnumerable<string> paths)
     {
-        var names = paths.Select(LooseValues.MemberOf).Select(static path => path.EndsWith(FieldPointer.Empty, StringComparison.Ordinal)
+        var names = paths.Select(ExactValues.FieldOf).Select(LooseValues.MemberOf)
+            .Select(static path => path.EndsWith(FieldPointer.Empty, StringComparison.Ordinal)
                 || path.EndsWith(FieldPointer.Order, StringComparison.Ordinal) ? FieldPointer.Parent(path) : path)
             .Select(static path => path.Length == 0 || FieldPointer.IsOpaque(path) ? ResourceContent.Itself : FieldPointer.Display(path))
             .Distinct().Take(ResourceDiff.ReportedMax + 1).ToList();

@@ -84,6 +84,9 @@ internal sealed record ReplicaNote
 
     public ImmutableArray<WatchedField> Fields { get; init; } = [];
 
+    /// <summary>The watched ones of the <see cref="ExactValues"/>.</summary>
+    public ImmutableArray<WatchedField> Exact { get; init; } = [];
+
     /// <summary>When the newest operation entered that the baseline knows of.</summary>
     public long ChangedUnixMs { get; init; }
 
@@ -111,9 +114,10 @@ internal sealed record ReplicaNote
     {
         var writer = new EntryWriter(32 + (9 * Fields.Length)).Byte(Format).Small((int)Marks).Byte(Finding is null ? (byte)0 : (byte)1);
         Finding?.Write(writer);
-        writer.Number(ChangedUnixMs).Text(Suspected).Byte((byte)Fields.Length);
-        foreach (var field in Fields) writer.Small((int)field.Name).Small((int)field.Value).Byte((byte)field.Marks);
-        return (CleanAfter == 0 ? writer : writer.Number(CleanAfter)).Written;
+        Write(writer.Number(ChangedUnixMs).Text(Suspected), Fields);
+        if (CleanAfter != 0 || !Exact.IsEmpty) writer.Number(CleanAfter);
+        if (!Exact.IsEmpty) Write(writer, Exact);
+        return writer.Written;
     }
 
     /// <summary>Null when it is malformed, or of a later format.</summary>
@@ -127,10 +131,23 @@ internal sealed record ReplicaNote
             Finding = reader.Byte() != 0 ? Finding.Read(ref reader) : null,
             ChangedUnixMs = reader.Number(),
             Suspected = reader.Text(Bounds.ResponseExcerptSizeMax),
+            Fields = ReadFields(ref reader),
         };
+        if (!reader.IsWhole) note = note with { CleanAfter = reader.Number() };
+        if (!reader.IsWhole) note = note with { Exact = ReadFields(ref reader) };
+        return reader.IsWhole && note.Fields.Length <= Baseline.FieldsMax ? note : null;
+    }
+
+    private static void Write(EntryWriter writer, ImmutableArray<WatchedField> fields)
+    {
+        writer.Byte((byte)fields.Length);
+        foreach (var field in fields) writer.Small((int)field.Name).Small((int)field.Value).Byte((byte)field.Marks);
+    }
+
+    private static ImmutableArray<WatchedField> ReadFields(ref EntryReader reader)
+    {
         var fields = new WatchedField[reader.Byte()];
         for (var at = 0; at < fields.Length; at++) fields[at] = new((uint)reader.Small(), (uint)reader.Small(), (WatchMarks)reader.Byte());
-        if (!reader.IsWhole) note = note with { CleanAfter = reader.Number() };
-        return reader.IsWhole && fields.Length <= Baseline.FieldsMax ? note with { Fields = [.. fields] } : null;
+        return [.. fields];
     }
 }

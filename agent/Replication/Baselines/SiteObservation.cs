@@ -78,7 +78,7 @@ internal sealed record SiteObservation(string Site, ObservedState State)
     /// <summary>Whether the replica was read, but another site had a change left. Agents of 0.3.0 take it for any busy one.</summary>
     public bool IsBesideChanges => State == ObservedState.Busy && !Leaves.IsEmpty;
 
-    public bool HasMoved => Watched.Any(static one => (one.Marks & WatchMarks.Moved) != 0);
+    public bool HasMoved => Watched.Any(static one => (one.Marks & (WatchMarks.Moved | WatchMarks.Exact)) == WatchMarks.Moved);
 
     public bool Has(ObservationMarks any) => (Marks & any) != 0;
 
@@ -94,11 +94,28 @@ internal sealed record SiteObservation(string Site, ObservedState State)
         foreach (var added in moved) watched.Add((added, WatchMarks.Moved));
         foreach (var leaf in now.All)
         {
-            leaves.Add(new(leaf.Path, leaf.HashWith(key).ToString("x", CultureInfo.InvariantCulture), leaf.LooksOwn));
+            leaves.Add(Hashed(leaf, key));
             if (!baseline.IsComplete && leaf.LooksWritten && baseline.Find(leaf.Name) is null) watched.Add((leaf.Name, WatchMarks.Guessed));
         }
 
         return this with { Leaves = [.. leaves], Watched = [.. watched], Exempt = [.. now.Exempt] };
+    }
+
+    /// <summary>The observation with a replica's exact values. Agents of 0.3.0 take them for values that each service makes.</summary>
+    public SiteObservation WithExact(ExactValues now, ImmutableArray<WatchedField> watched, byte[] salt, ReadOnlySpan<byte> key)
+    {
+        if (Has(ObservationMarks.Bulky) || Leaves.Length > LeavesMax - 2 * ExactValues.ValuesMax) return this;
+        var described = this;
+        foreach (var (name, value, hasMoved) in now.Compared(watched, salt).Take(2 * ExactValues.ValuesMax))
+        {
+            described = described with
+            {
+                Leaves = value is null ? described.Leaves : described.Leaves.Add(Hashed(value, key)),
+                Watched = described.Watched.Add((name, WatchMarks.Exact | WatchMarks.Unshared | (hasMoved ? WatchMarks.Moved : 0))),
+            };
+        }
+
+        return described;
     }
 
     public ReadOnlyMemory<byte> Encode()
@@ -127,4 +144,7 @@ internal sealed record SiteObservation(string Site, ObservedState State)
             ? read with { Leaves = [.. leaves.DistinctBy(static leaf => leaf.Path)], Watched = [.. watched], Exempt = [.. exempt] }
             : null;
     }
+
+    private static Leaf Hashed(Leaf leaf, ReadOnlySpan<byte> key) =>
+        new(leaf.Path, leaf.HashWith(key).ToString("x", CultureInfo.InvariantCulture), leaf.LooksOwn);
 }

@@ -29,6 +29,8 @@ internal sealed class Verdict
                 site.Watched.Where(one => !IsWritten || (one.Marks & WatchMarks.Guessed) == 0).Select(static one => one.Name));
             _unshared.UnionWith(site.Names(WatchMarks.Unshared));
             exempt.UnionWith(site.Exempt);
+            exempt.UnionWith(
+                site.Names(WatchMarks.Exact).Where(name => isBesideChanges || !_readable.TrueForAll(one => Watches(one, name))));
         }
 
         _differing = [.. _readable.SelectMany(static site => site.Leaves).DistinctBy(static leaf => leaf.Path)
@@ -37,6 +39,7 @@ internal sealed class Verdict
             .Where(leaf => !isBesideChanges || HasMovedAtSome(leaf))
             .OrderBy(static leaf => leaf.Path, StringComparer.Ordinal)];
         ImmutableArray<string> gone = [.. all.Where(static site => site.State == ObservedState.Gone).Select(static site => site.Site)];
+        if (!gone.IsEmpty || !DiffersOnlyInParts) _differing.RemoveAll(static leaf => ExactValues.IsDigest(leaf.Path));
         if (_present.Count == 0 || (gone.IsEmpty && _differing.Count == 0)) Right = [.. _present.Select(static site => site.Site)];
         else Finding = Judge(gone, all.FirstOrDefault(IsTouched));
     }
@@ -58,6 +61,13 @@ internal sealed class Verdict
 
     /// <summary>Those of them in which one site's value is the right one for another.</summary>
     public IEnumerable<string> SharedPaths => _differing.Where(leaf => !leaf.IsAmong(_unshared.Contains)).Select(static leaf => leaf.Path);
+
+    /// <summary>Those of them that users wrote, and that only a person has repaired: the service itself may have altered them.</summary>
+    public IEnumerable<string> ExactPaths =>
+        Paths.Where(static path => ExactValues.IsExact(path) && !ExactValues.IsDigest(path)).Select(ExactValues.FieldOf);
+
+    /// <summary>Whether all that differs are parts which only actions change. Nothing tells which site is right then.</summary>
+    public bool DiffersOnlyInParts => _differing.Count > 0 && _differing.TrueForAll(static leaf => ExactValues.IsDigest(leaf.Path));
 
     /// <summary>The watched names of which one site's value is the right one for another.</summary>
     public IEnumerable<uint> SharedNames => Watched.Except(_unshared);
@@ -104,7 +114,7 @@ internal sealed class Verdict
 
         // A baseline that may be out of date still serves against sites that are known to be wrong.
         if (right.Count == 0 && _present.Exists(IsKnownWrong)) right = _present.FindAll(site => !IsKnownWrong(site) && !HasMoved(site));
-        var hasCulprit = touched is null && right.Count > 0 && right.TrueForAll(site => !Differ(site, right[0]));
+        var hasCulprit = touched is null && !DiffersOnlyInParts && right.Count > 0 && right.TrueForAll(site => !Differ(site, right[0]));
         var other = hasCulprit ? right[0] : _present.Find(site => site.Site != touched?.Site) ?? _present[0];
         if (hasCulprit) Right = [.. _present.Where(site => !Differ(site, other)).Select(static site => site.Site)];
         ImmutableArray<string> differing = [.. _present.Where(site => Differ(site, other)).Select(static site => site.Site)];
@@ -136,8 +146,10 @@ internal sealed class Verdict
     // Where each service has its own value, a site can only say whether that has changed.
     private bool Differ(SiteObservation one, SiteObservation other, Leaf leaf) =>
         _fields[one.Site][leaf.Path]?.Content != _fields[other.Site][leaf.Path]?.Content
-        && (!leaf.IsAmong(_unshared.Contains)
+        && (!leaf.IsAmong(_unshared.Contains) || ExactValues.IsDigest(leaf.Path)
             || (HasMoved(one, leaf) != HasMoved(other, leaf) && Watches(one, leaf) && Watches(other, leaf)));
 
-    private static bool Watches(SiteObservation site, Leaf leaf) => leaf.IsAmong(name => site.Watched.Any(one => one.Name == name));
+    private static bool Watches(SiteObservation site, Leaf leaf) => leaf.IsAmong(name => Watches(site, name));
+
+    private static bool Watches(SiteObservation site, uint name) => site.Watched.Any(one => one.Name == name);
 }

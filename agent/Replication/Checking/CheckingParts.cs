@@ -1,6 +1,7 @@
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Settings;
@@ -20,6 +21,8 @@ internal sealed class CheckingParts
     public required LocalInstance Instance { get; init; }
 
     public required LocalObserver Observer { get; init; }
+
+    public required ReplicaProbe Probe { get; init; }
 
     public required VerdictCalls VerdictCalls { get; init; }
 
@@ -41,6 +44,9 @@ internal sealed class CheckingParts
 
     /// <summary>Has another site write its own values again, and says whether its replica has them now.</summary>
     public required Func<ReplicantRecord, string, Task<bool>> RestoreOwnValuesAt { get; init; }
+
+    /// <summary>Has all sites execute their shares of a divided replicant.</summary>
+    public required Func<ReplicantRecord, Task> RestoreShare { get; init; }
 
     /// <summary>The steps for operations that a service has refused.</summary>
     public required IStandingStep[] RefusalSteps { get; init; }

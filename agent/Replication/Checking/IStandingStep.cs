@@ -8,7 +8,7 @@ internal interface IStandingStep
 {
     ReconcileStep Step { get; }
 
-    /// <summary>The replicants that need it now, a bounded number. It is asked in each heartbeat, and asks no service.</summary>
+    /// <summary>The replicants that need it now. It is asked in each heartbeat, and asks no service.</summary>
     /// <param name="queued">Those for which it waits or runs.</param>
     IEnumerable<ReplicantKey> Wanted(List<ReplicantKey> queued);
 

@@ -1,8 +1,10 @@
 using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Watching;
+using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Checking;
@@ -19,6 +21,9 @@ internal sealed record Observation(ObservedState State, ReplicantRecord Record, 
     /// <summary>The names of the fields that have left the baseline.</summary>
     public HashSet<uint> Moved { get; init; } = [];
 
+    /// <summary>Whether one of the <see cref="ExactValues"/> has changed. Only a comparison of the sites can say what that means.</summary>
+    public bool HasExactMoved { get; init; }
+
     /// <inheritdoc cref="ObservationMarks.Anonymous"/>
     public bool IsAnonymous { get; init; }
 
@@ -26,7 +31,7 @@ internal sealed record Observation(ObservedState State, ReplicantRecord Record, 
     public bool IsSuspect => State switch
     {
         ObservedState.Gone => !Note.Has(NoteMarks.Ended),
-        ObservedState.Present => Moved.Count > 0 || Note.Has(NoteMarks.Unsure | NoteMarks.Touched),
+        ObservedState.Present => Moved.Count > 0 || HasExactMoved || Note.Has(NoteMarks.Unsure | NoteMarks.Touched),
         _ => State == ObservedState.Unreadable && (Note.LacksEffect || Note.Has(NoteMarks.Touched)),
     };
 }
@@ -36,6 +41,9 @@ internal sealed class LocalObserver(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaViewer viewer, ReplicaActivity activity,
     ReplicaProbe probe, BroadWrites writes)
 {
+    /// <summary>How often a list must show the same other order. A service may show a set in another order each time.</summary>
+    private const int OrderReads = 8;
+
     private readonly string _site = context.Site;
 
     public ReplicaViewer Viewer => viewer;
@@ -71,6 +79,7 @@ internal sealed class LocalObserver(
             read = read with { Fields = read.Fields?.Exempting([.. read.Fields.PathsDifferingFrom(first)]) };
         }
 
+        if (isForVerdict && read.Fields is { } fields) seen = seen with { Note = await WithoutShuffledAsync(seen, reader, fields, visit) };
         read = viewer.WithOwnValues(record, read);
         var isCrossed = visit.IsCrossed || !IsAtRest(group, record) || index.Differences.Find(record) != own;
         return isCrossed ? seen : NoteIfClean(Ending(Judge(seen, reader, read)), lastWrite);
@@ -87,7 +96,18 @@ internal sealed class LocalObserver(
         // An edition may have fields that the baseline lacks, so only a comparison with the edition ends a broad write.
         return read.State is not (ObservedState.Busy or ObservedState.Unknown)
             && (read.Fields is not { } fields || !note.HasBaseline || viewer.BaselineOf(record.Key, note).MovedIn(fields).Count > 0
-                || writes.LastIn(record.Key.Service) > note.CleanAfter);
+                || viewer.ExactMovedIn(record.Key, note, fields).Any() || writes.LastIn(record.Key.Service) > note.CleanAfter);
+    }
+
+    /// <summary>What shows whether a repair has brought the replica all that users wrote.</summary>
+    public async Task<CopyFacts> ReadCopyFactsAsync(ReplicantRecord record)
+    {
+        using var documents = context.Documents.OpenUnlessWithin();
+        var note = index.Notes.Of(record.Key);
+        var read = note.Has(NoteMarks.AsWritten) && record.LocalIds.ContainsKey(_site)
+            ? await viewer.ReadAsync(record, viewer.AsOperator(record), isBulky: false, context.Closing)
+            : null;
+        return new(note.Marks, read?.Reply.Response is { Status: 200 } file ? Digests.Of(file.Body.Span) : 0);
     }
 
     /// <summary>The replica's values at some paths, as JSON text; empty for an absent one. Null when they cannot be read.</summary>
@@ -110,7 +130,8 @@ internal sealed class LocalObserver(
         var described = new SiteObservation(_site, seen.State) { Marks = marks };
         if (seen.Fields is not { } fields) return described with { Marks = marks | ObservationMarks.Bulky };
 
-        described = described.With(fields, viewer.BaselineOf(record.Key, note), verdictKey);
+        var baseline = viewer.BaselineOf(record.Key, note);
+        described = described.With(fields, baseline, verdictKey).WithExact(fields.Exact, note.Exact, baseline.Salt, verdictKey);
         return described.Has(ObservationMarks.Trusted | ObservationMarks.Incomplete | ObservationMarks.Bulky)
             ? described
             : LoggedFieldsOf(seen)?.Apply(described, fields) ?? described;
@@ -130,6 +151,26 @@ internal sealed class LocalObserver(
     /// <summary>Whether an operation has failed here, or was skipped.</summary>
     public bool IsIncomplete(ReplicantRecord record) =>
         groups.Find(record.Group)?.BacklogOf(record.Key).HasFailedAt(_site) == true || index.Skipped.Has(record, _site);
+
+    // The note without the exact values that change from read to read.
+    private async Task<ReplicaNote> WithoutShuffledAsync(
+        Observation seen, DecodedOperation reader, ReplicaFields first, ReplicaActivity.Visit visit)
+    {
+        var (record, moved) = (seen.Record, viewer.ExactMovedIn(seen.Record.Key, seen.Note, first).Select(static one => one.Name).ToList());
+        var lists = first.Exact.Forms.Where(form => moved.Contains(form.Name)).ToList();
+        for (var left = OrderReads; left > 0 && lists.Count > 0; left--)
+        {
+            if ((await viewer.ReadAsync(record, reader, isBulky: false, context.Closing)).Fields is not { } again) break;
+            if (lists.Except(again.Exact.Forms).Select(static form => form.Name).ToList() is not [_, ..] shuffled) continue;
+
+            index.Notes.Edit(record.Key, note => visit.IsCrossed ? note : Without(note));
+            return Without(seen.Note);
+
+            ReplicaNote Without(ReplicaNote note) => note with { Exact = note.Exact.RemoveAll(one => shuffled.Contains(one.Name)) };
+        }
+
+        return seen.Note;
+    }
 
     private LoggedFields? LoggedFieldsOf(Observation seen) =>
         groups.Find(seen.Record.Group) is not { } group || context.ResourceOf(seen.Record) is not { } kind ? null
@@ -160,11 +201,14 @@ internal sealed class LocalObserver(
     private Observation With(Observation seen, DecodedOperation reader, WatchedRead read, bool isHidden)
     {
         var fields = read.State == ObservedState.Present ? read.Fields : null;
+        var baseline = viewer.BaselineOf(seen.Record.Key, seen.Note);
         return seen with
         {
             State = isHidden ? ObservedState.Unreadable : read.State,
             Fields = fields,
-            Moved = fields is null ? [] : viewer.BaselineOf(seen.Record.Key, seen.Note).MovedIn(fields),
+            Moved = fields is null ? [] : baseline.MovedIn(fields),
+            HasExactMoved = fields?.Exact is { } exact
+                && (exact.MovedFrom(seen.Note.Exact, baseline.Salt).Any() || exact.HasUncomparedPart(seen.Note.Exact, baseline.Salt)),
             IsAnonymous = (isHidden || read.State == ObservedState.Present) && viewer.IsAnonymous(reader),
         };
     }

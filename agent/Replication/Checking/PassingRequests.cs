@@ -4,6 +4,7 @@ using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Credentials;

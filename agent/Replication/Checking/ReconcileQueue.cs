@@ -7,45 +7,69 @@ namespace Cheops.Agent.Replication.Checking;
 internal sealed record QueuedStep(ReconcileStep Step, ReplicantKey Key);
 
 /// <summary>The steps that wait, each by its <see cref="StepSchedule"/>. A replicant has one step running at a time.</summary>
-/// <remarks>It is in memory, and drops steps beyond its bound. The sweep and the stored state bring them again.</remarks>
+/// <remarks>It is in memory. It drops triggered steps beyond its bound, and the sweep brings them again.</remarks>
 internal sealed class ReconcileQueue(TimeProvider time)
 {
-    /// <summary>Most replicants that wait for one step.</summary>
+    /// <summary>Most replicants that a trigger can have waiting for one step.</summary>
     internal const int WaitingMax = 4_096;
 
     private readonly Lock _gate = new();
     private readonly Lane[] _lanes = [.. Enum.GetValues<ReconcileStep>().Select(static step => new Lane(step))];
     private readonly HashSet<ReplicantKey> _running = [];
+    private readonly long _begunAt = time.GetTimestamp();
 
     private sealed class Lane(ReconcileStep step)
     {
+        private readonly Dictionary<ReplicantKey, Entry> _waiting = [];
+        private long _sequence;
+
         public ReconcileStep Step => step;
 
         public StepSchedule Schedule { get; } = ReconcileRules.ScheduleOf(step);
 
-        /// <summary>In the order of their turns. One that has run goes to the back, so that it starves no other.</summary>
-        public OrderedDictionary<ReplicantKey, Entry> Waiting { get; } = [];
+        public IReadOnlyDictionary<ReplicantKey, Entry> Waiting => _waiting;
+
+        /// <summary>The waiting entries, by the times at which they are due. One that has run starves no other.</summary>
+        public SortedSet<Entry> Turns { get; } = new(Comparer<Entry>.Create(static (one, other) =>
+            one.DueMs != other.DueMs ? one.DueMs.CompareTo(other.DueMs) : one.Sequence.CompareTo(other.Sequence)));
 
         public Dictionary<ReplicantKey, Entry> Running { get; } = [];
 
         public int BegunInTick { get; set; }
 
         public bool HasRoom => Running.Count < Schedule.RunningMax && BegunInTick < Schedule.PerTickMax;
+
+        public void Put(Entry entry, double dueMs)
+        {
+            Remove(entry.Key);
+            entry.DueMs = dueMs;
+            entry.Sequence = ++_sequence;
+            Turns.Add(_waiting[entry.Key] = entry);
+        }
+
+        public void Remove(ReplicantKey key)
+        {
+            if (_waiting.Remove(key, out var entry)) Turns.Remove(entry);
+        }
     }
 
-    private sealed class Entry(long addedAt)
+    private sealed class Entry(ReplicantKey key, double addedMs)
     {
-        public long AddedAt { get; } = addedAt;
+        public ReplicantKey Key => key;
 
-        public long PausedAt { get; set; } = addedAt;
+        public double AddedMs => addedMs;
 
-        public int PauseMs { get; set; }
+        public double DueMs { get; set; }
+
+        public long Sequence { get; set; }
 
         /// <summary>The last pause after a failed attempt.</summary>
         public int BackoffMs { get; set; }
 
         public bool IsHastened { get; set; }
     }
+
+    private double NowMs => time.GetElapsedTime(_begunAt).TotalMilliseconds;
 
     /// <summary>Queues a step. One that is running now runs again, since it may have read the state before.</summary>
     /// <param name="step">The step.</param>
@@ -56,16 +80,9 @@ internal sealed class ReconcileQueue(TimeProvider time)
     {
         lock (_gate)
         {
-            var waiting = _lanes[(int)step].Waiting;
-            if (!waiting.TryGetValue(key, out var entry))
-            {
-                if (waiting.Count < WaitingMax) waiting[key] = new(time.GetTimestamp()) { PauseMs = pauseMs };
-            }
-            else if (MsSince(entry.AddedAt) < putsOffForMs)
-            {
-                entry.PausedAt = time.GetTimestamp();
-                entry.PauseMs = pauseMs;
-            }
+            var (lane, now) = (_lanes[(int)step], NowMs);
+            if (lane.Waiting.TryGetValue(key, out var entry) ? now - entry.AddedMs < putsOffForMs : lane.Waiting.Count < WaitingMax)
+                lane.Put(entry ?? new(key, now), now + pauseMs);
         }
     }
 
@@ -75,11 +92,11 @@ internal sealed class ReconcileQueue(TimeProvider time)
         lock (_gate)
         {
             var lane = _lanes[(int)step];
-            foreach (var key in lane.Waiting.Count == 0 ? [] : lane.Waiting.Keys.Except(keys).ToList()) lane.Waiting.Remove(key);
+            foreach (var key in lane.Waiting.Count == 0 ? [] : lane.Waiting.Keys.Except(keys).ToList()) lane.Remove(key);
 
-            var pauseMs = lane.Schedule.FirstPauseMs;
+            var (pauseMs, now) = (lane.Schedule.FirstPauseMs, NowMs);
             foreach (var key in keys.Where(key => !lane.Running.ContainsKey(key) && !lane.Waiting.ContainsKey(key)))
-                lane.Waiting[key] = new(time.GetTimestamp()) { PauseMs = pauseMs, BackoffMs = pauseMs };
+                lane.Put(new(key, now) { BackoffMs = pauseMs }, now + pauseMs);
         }
     }
 
@@ -98,8 +115,8 @@ internal sealed class ReconcileQueue(TimeProvider time)
             lane.Running.GetValueOrDefault(key)?.IsHastened = true;
             if (!lane.Waiting.TryGetValue(key, out var entry)) return;
 
-            entry.PauseMs = 0;
             entry.BackoffMs = 0;
+            lane.Put(entry, Math.Min(entry.DueMs, NowMs));
         }
     }
 
@@ -120,15 +137,13 @@ internal sealed class ReconcileQueue(TimeProvider time)
         {
             foreach (var lane in _lanes)
             {
-                for (var at = 0; at < lane.Waiting.Count && lane.HasRoom; at++)
+                while (lane.HasRoom && NextIn(lane) is { } entry)
                 {
-                    var (key, entry) = lane.Waiting.GetAt(at);
-                    if (MsSince(entry.PausedAt) < entry.PauseMs || !_running.Add(key)) continue;
-
-                    lane.Waiting.RemoveAt(at--);
-                    lane.Running[key] = entry;
+                    lane.Remove(entry.Key);
+                    lane.Running[entry.Key] = entry;
+                    if (!lane.Schedule.RunsBeside) _running.Add(entry.Key);
                     lane.BegunInTick++;
-                    due.Add(new(lane.Step, key));
+                    due.Add(new(lane.Step, entry.Key));
                 }
             }
         }
@@ -147,14 +162,20 @@ internal sealed class ReconcileQueue(TimeProvider time)
             var lane = _lanes[(int)taken.Step];
             var pauses = lane.Schedule.Pauses;
             lane.Running.Remove(taken.Key, out var entry);
-            _running.Remove(taken.Key);
+            if (!lane.Schedule.RunsBeside) _running.Remove(taken.Key);
             if (result == WorkResult.Done || (givesUp && entry!.BackoffMs >= pauses.MaxMs)) return;
 
             var backoffMs = entry!.IsHastened ? 0 : pauses.After(result == WorkResult.Poll ? 0 : entry.BackoffMs);
-            if (lane.Waiting.Count < WaitingMax)
-                lane.Waiting.TryAdd(taken.Key, new(time.GetTimestamp()) { PauseMs = backoffMs, BackoffMs = backoffMs });
+            if (!lane.Waiting.ContainsKey(taken.Key) && (!givesUp || lane.Waiting.Count < WaitingMax))
+                lane.Put(new(taken.Key, NowMs) { BackoffMs = backoffMs }, NowMs + backoffMs);
         }
     }
 
-    private double MsSince(long timestamp) => time.GetElapsedTime(timestamp).TotalMilliseconds;
+    private Entry? NextIn(Lane lane)
+    {
+        if (lane.Turns.Count == 0) return null;
+        var now = NowMs;
+        return lane.Turns.TakeWhile(entry => entry.DueMs <= now)
+            .FirstOrDefault(entry => lane.Schedule.RunsBeside || !_running.Contains(entry.Key));
+    }
 }

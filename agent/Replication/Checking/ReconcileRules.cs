@@ -25,6 +25,15 @@ internal enum ReconcileStep
 
     /// <summary>Retry a refused change once its dependencies have arrived.</summary>
     AwaitDependencies,
+
+    /// <summary>Verify a replica that is known to have missed an operation. Later operations wait for that.</summary>
+    VerifyLapsed,
+
+    /// <summary>Verify any other replica of a site that was restored.</summary>
+    VerifyRestored,
+
+    /// <summary>Have the share of a verified replica executed again. That waits for other sites.</summary>
+    RestoreShare,
 }
 
 /// <summary>When a step runs.</summary>
@@ -32,7 +41,11 @@ internal enum ReconcileStep
 /// <param name="Pauses">The pauses between its attempts.</param>
 /// <param name="RunningMax">Most replicants for which it runs at a time.</param>
 /// <param name="PerTickMax">Most replicants for which it begins in one heartbeat.</param>
-internal sealed record StepSchedule(int FirstPauseMs, Backoff Pauses, int RunningMax = 1, int PerTickMax = int.MaxValue);
+internal sealed record StepSchedule(int FirstPauseMs, Backoff Pauses, int RunningMax = 1, int PerTickMax = int.MaxValue)
+{
+    /// <summary>Whether it runs beside a replicant's other steps. Operations wait for it, and a repair waits for operations.</summary>
+    public bool RunsBeside { get; init; }
+}
 
 /// <summary>What an observation of this site's replica has shown, as far as the next step depends on it.</summary>
 internal readonly record struct ObservedFacts
@@ -85,6 +98,8 @@ internal static class ReconcileRules
         ReconcileStep.VerifyGivenUp => new(GivenUpPauseMs, new(GivenUpPauseMs, 600_000)),
         ReconcileStep.RetryRefused => new(RefusedPauseMs, new(RefusedPauseMs, Bounds.RestTalkMs)),
         ReconcileStep.AwaitDependencies => new(0, new(Bounds.HeartbeatMs, Bounds.NeedPauseMaxMs)),
+        ReconcileStep.VerifyLapsed or ReconcileStep.VerifyRestored or ReconcileStep.RestoreShare =>
+            new(0, Backoff.Constant(Bounds.HeartbeatMs / 2)) { RunsBeside = true },
         _ => throw new ArgumentOutOfRangeException(nameof(step)),
     };
 

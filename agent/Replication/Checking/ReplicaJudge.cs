@@ -340,7 +340,12 @@ internal sealed class ReplicaJudge(
         if (own.Fields is { } fields)
         {
             verdict ??= new([observer.Describe(own, [])]);
-            note = note with { Fields = verdict.Renew(observer.Viewer.BaselineOf(own.Record.Key, own.Note), fields).Fields };
+            var baseline = observer.Viewer.BaselineOf(own.Record.Key, own.Note);
+            note = note with
+            {
+                Fields = verdict.Renew(baseline, fields).Fields,
+                Exact = fields.Exact.AfterVerdict(note.Exact, baseline.Salt),
+            };
         }
 
         return note.With(verdict is { IsWritten: true } || note.Has(NoteMarks.Written) ? NoteMarks.Written : NoteMarks.Guessed)

@@ -26,7 +26,7 @@ internal sealed class SiteChecking
         Held = new(context, parts.Groups, parts.Index, new(parts, GivenUp));
         Repairs = new(context, Held);
         Automatic = new(parts, Repairs);
-        Reconciler = new(parts, [Automatic, GivenUp, .. parts.RefusalSteps]);
+        Reconciler = new(parts, [Automatic, GivenUp, .. new ReplicaVerifier(parts).Steps, .. parts.RefusalSteps]);
         Sweep = new(context, parts.Groups, parts.Index, Reconciler, parts.Recent, parts.DriftOf) { HadReplicants = parts.Index.Any };
         Passing = new(context, parts.Index, parts.Instance, parts.Observer, Reconciler, parts.Creates, parts.Reach);
         Services = [new VerdictService(context, parts.Groups, parts.Index, parts.Observer, parts.Judge), Reports];

@@ -10,6 +10,11 @@ namespace Cheops.Agent.Replication.Checking;
 /// <summary>A question about one replicant, with the key of a verdict or the paths of values where the call takes them.</summary>
 internal sealed record VerdictRequest(ReplicantKey Key, byte[] VerdictKey, string[] Paths);
 
+/// <summary>What shows whether a repair has brought a replica all that users wrote.</summary>
+/// <param name="Marks">The marks of its note.</param>
+/// <param name="FileDigest">The digest of its bytes, if it is a stored JSON file; else 0.</param>
+internal sealed record CopyFacts(NoteMarks Marks, long FileDigest);
+
 /// <summary>The calls by which the sites of a replicant come to a verdict. <see cref="VerdictService"/> serves them.</summary>
 internal sealed class VerdictCalls(ReplicationContext context, LocalObserver observer)
 {
@@ -43,6 +48,13 @@ internal sealed class VerdictCalls(ReplicationContext context, LocalObserver obs
             static (writer, values) => writer.Texts(values),
             static (ref reader) => reader.Texts(ValuesMax, Bounds.ResponseExcerptSizeMax)));
 
+    public static readonly AgentCall<VerdictRequest, CopyFacts> Copy = Declare<CopyFacts>(
+        "/copy",
+        KeyOnly,
+        new(
+            static (writer, facts) => writer.Small((int)facts.Marks).Number(facts.FileDigest),
+            static (ref reader) => new((NoteMarks)reader.Small(), reader.Number())));
+
     private static Codec<VerdictRequest> KeyOnly =>
         new(static (writer, request) => request.Key.Write(writer), static (ref reader) => new(ReplicantKey.Read(ref reader), [], []));
 
@@ -65,6 +77,10 @@ internal sealed class VerdictCalls(ReplicationContext context, LocalObserver obs
         var values = await (site == context.Site ? observer.ReadValuesAsync(key, paths) : SendAsync(site, Values, new(key, [], paths)));
         return values?.Length == paths.Length ? values : null;
     }
+
+    /// <summary>Null when the site cannot tell.</summary>
+    public async Task<CopyFacts?> CopyFactsAsync(string site, ReplicantRecord record) =>
+        site == context.Site ? await observer.ReadCopyFactsAsync(record) : await SendAsync(site, Copy, new(record.Key, [], []));
 
     private static AgentCall<VerdictRequest, T> Declare<T>(string path, Codec<VerdictRequest> request, Codec<T> response)
         where T : class => new(Endpoint, path)

@@ -50,10 +50,6 @@ internal enum RepairMode : byte
 }
 
 /// <summary>Brings one site's replica to the acknowledged state, from this site's, if a verdict shows that this one is right.</summary>
-/// <remarks>
-/// A missing JSON file of an object store is copied byte for byte. A changed one gets the right values and is listed, since its spacing
-/// may differ.
-/// </remarks>
 internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenUp)
 {
     /// <summary>Most fields that a repair names. One of more has all fields repaired.</summary>
@@ -63,6 +59,7 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
     private readonly GroupRegistry _groups = parts.Groups;
     private readonly ResourceIndex _index = parts.Index;
     private readonly SiteRecovery _recovery = new(parts.Context, parts.Groups, parts.Index, parts.Outcomes, parts.Comparison);
+    private readonly RepairGaps _gaps = new(parts);
 
     public async Task<SiteRepairResult> RepairAsync(ReplicantKey key, string site, RepairMode mode, CancellationToken cancellation)
     {
@@ -124,13 +121,14 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
         var judgement = await parts.Judge.JudgeBetweenChangesAsync(key);
         if (_index.Find(key) is not { } record || _groups.Find(record.Group) is not { } group) return new(RepairState.Right);
         if (WhyNot(judgement, record, site) is { } result)
-            return mode == RepairMode.Automatic ? result : await WithPartsAsync(result, record, site);
+            return mode == RepairMode.Automatic ? result : await _gaps.AddToAsync(result, record, site);
         var finding = judgement.Finding!.Among(one => one == site)!;
         if (mode == RepairMode.DryRun) return new(finding.Missing.IsEmpty ? RepairState.Wrong : RepairState.Missing, finding.Describe());
         var kind = _context.ResourceOf(record);
         if (kind is { IsVerbatim: true } && finding.Missing.IsEmpty)
             return new(RepairState.Unrepaired, $"the resource {finding.Describe()}, and {kind.WhyNeverCopied}");
-        if (mode == RepairMode.Automatic && WhyNotAutomatic(group, record, site) is { } reason) return new(RepairState.Unrepaired, reason);
+        if (mode == RepairMode.Automatic && WhyNotAutomatic(group, record, site, judgement) is { } reason)
+            return new(RepairState.Unrepaired, reason);
         if (!judgement.Right.Contains(_context.Site))
             return new(RepairState.Postponed, $"the replica at {_context.Site} is not right")
             {
@@ -144,26 +142,12 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
 
             // A client's change may replace such a resource too.
             Recreates = kind is { ChangesId: true },
-            Fields = FieldsFor(judgement.Verdict, record, isMissing: !finding.Missing.IsEmpty),
+            Fields = FieldsFor(judgement.Verdict, record, mode, isMissing: !finding.Missing.IsEmpty),
             IsInPlace = finding.Missing.IsEmpty,
         };
         if (await OverwriteAsync(request, finding, cancellation) is { } unrepaired) return unrepaired;
         var concluded = await ConcludeAsync(record, site, finding, own);
-        return mode == RepairMode.Automatic ? concluded : await WithPartsAsync(concluded, record, site);
-    }
-
-    // Parts change by actions, which leave no baseline. So no verdict covers them, and none can say which site is right.
-    private async Task<SiteRepairResult> WithPartsAsync(SiteRepairResult result, ReplicantRecord record, string site)
-    {
-        if (result.State is not (RepairState.Right or RepairState.Repaired)
-            || _context.ResourceOf(record) is not { Copy.Parts.IsEmpty: false })
-            return result;
-        var compared = await parts.Comparison.CompareAsync(record, withData: false, isUnlimited: false, _context.Closing);
-        var other = compared.FirstOrDefault(check => check.State == ReplicaState.Differs && (check.Site == site || site == _context.Site));
-        return other is null ? result : new(
-            RepairState.Unrepaired,
-            $"{_context.Site} and {other.Site} differ in {other.Detail}. "
-            + $"Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");
+        return mode == RepairMode.Automatic ? concluded : await _gaps.AddToAsync(concluded, record, site);
     }
 
     private SiteRepairResult Refused(Shortfall shortfall, Finding? finding, ReplicantRecord record)
@@ -180,7 +164,7 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
     {
         if (judgement.IsPostponed)
             return new(RepairState.Postponed, "the resource is being changed, or its service does not respond");
-        if (judgement.Finding is { HasCulprit: false } open)
+        if (judgement is { Finding: { HasCulprit: false } open, Verdict: not { DiffersOnlyInParts: true } })
             return new(
                 RepairState.Unrepaired,
                 $"the resource {open.Describe()}. Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");
@@ -195,19 +179,21 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
             : new(RepairState.Postponed, "the replicant's other sites are down");
     }
 
-    private string? WhyNotAutomatic(ISiteGroup group, ReplicantRecord record, string site) =>
+    private string? WhyNotAutomatic(ISiteGroup group, ReplicantRecord record, string site, Judgement judgement) =>
         !group.RemainingSites.Contains(site) ? $"{site} was removed from its group"
         : !group.BacklogOf(record.Key).Failed.IsEmpty || _index.Skipped.Has(record, site) || group.HasValueSkippedAt(record.Key, site)
             ? "an operation on the replicant has failed, or was skipped"
+        : judgement is { Finding.Missing.IsEmpty: true, Verdict.Paths: { } paths } && paths.Any() && paths.All(ExactValues.IsExact)
+            ? "the service itself may have altered the value"
         : null;
 
     // Null for all fields. What a service makes for itself differs in a copy too, and must not fail it.
-    private uint[]? FieldsFor(Verdict? verdict, ReplicantRecord record, bool isMissing)
+    private uint[]? FieldsFor(Verdict? verdict, ReplicantRecord record, RepairMode mode, bool isMissing)
     {
         var namesAllFields = _context.ResourceOf(record) is { Traits.RecordsWriters: true } or { Copy.Fields.IsEmpty: false };
         if (verdict is null || (isMissing && namesAllFields) || verdict.Paths.Any(FieldPointer.IsOpaque)) return null;
         uint[] names = [.. isMissing ? verdict.SharedNames
-            : verdict.SharedPaths.Select(WrittenFor).Distinct().Select(FieldNames.Of)];
+            : verdict.SharedPaths.Select(WrittenFor).Union(mode == RepairMode.Automatic ? [] : verdict.ExactPaths).Select(FieldNames.Of)];
         return names.Length <= NamedFieldsMax ? names : null;
 
         // Where additions have no names of their own, only the whole list ends them.
@@ -224,28 +210,16 @@ internal sealed class VerdictRepairer(CheckingParts parts, GivenUpChanges givenU
 
         // The finding stands until the site is compared again, which a client's next change may prevent.
         var isUncompared = after.IsPostponed || (after.Unheard.Contains(site) && after.Finding?.Sites.Contains(site) == true);
-        if (!isUncompared && after is { Finding: { } left } && left.Sites.Contains(site))
+        if (!isUncompared && after is { Finding: { } left, Verdict: not { DiffersOnlyInParts: true } } && left.Sites.Contains(site))
             return new(
                 RepairState.Unrepaired, $"the resource still {left.Describe()}. A repair cannot fix the difference: "
                     + "write the resource again with a client");
         var isCopied = !found.Missing.IsEmpty;
-        if (Uncopied(record, site, isCopied, own) is { } uncopied)
+        if (await _gaps.UncopiedAsync(record, site, isCopied, own) is { } uncopied)
             return new(RepairState.Incomplete, $"the replica was copied without {uncopied}");
         if (isUncompared)
             return new(RepairState.Postponed, "the replica was written, but cannot be compared now: run the command again");
         var runs = _context.ResourceOf(record) is { SucceededIf.IsEmpty: false } ? ", and runs again there" : "";
         return new(RepairState.Repaired, isCopied ? $"the replica was missing{runs}" : $"the replica was wrong in {found.Fields}");
-    }
-
-    // What a repaired replica lacks although it is equal; null for nothing.
-    private string? Uncopied(ReplicantRecord record, string site, bool isCopied, string[] own)
-    {
-        var note = _index.Notes.Of(record);
-        if (note.Has(NoteMarks.WithHeaders)) return "the headers that a client wrote with it, such as its metadata: upload it again";
-        if (!isCopied) return note.Has(NoteMarks.AsWritten) ? "the spacing of its JSON, so its checksum may differ: upload it again" : null;
-        return _context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
-            : own.Length > 0 ? $"that site's own {string.Join(", ", own)}: set the values again, with only({site})"
-            : note.Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set the secret again"
-            : null;
     }
 }

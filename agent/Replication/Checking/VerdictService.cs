@@ -19,6 +19,7 @@ internal sealed class VerdictService(
         VerdictCalls.Judge.HandledBy(JudgeAsync),
         VerdictCalls.Cause.HandledBy(FindCause),
         VerdictCalls.Values.HandledBy(ReadValuesAsync),
+        VerdictCalls.Copy.HandledBy(ReadCopyFactsAsync),
     ];
 
     private ReplicantRecord? SharedWith(string site, ReplicantKey key) =>
@@ -49,6 +50,9 @@ internal sealed class VerdictService(
 
     private CallReply<string> FindCause(string site, VerdictRequest request) =>
         SharedWith(site, request.Key) is null ? AgentResponse.NotFound : observer.Writes.CauseOf(request.Key);
+
+    private async Task<CallReply<CopyFacts>> ReadCopyFactsAsync(string site, VerdictRequest request) =>
+        SharedWith(site, request.Key) is { } record ? await observer.ReadCopyFactsAsync(record) : AgentResponse.NotFound;
 
     private async Task<CallReply<string[]>> ReadValuesAsync(string site, VerdictRequest request) =>
         SharedWith(site, request.Key) is not null && await observer.ReadValuesAsync(request.Key, request.Paths) is { } values

@@ -1,10 +1,12 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
@@ -23,7 +25,7 @@ namespace Cheops.Agent.Replication.Differences;
 /// Helm creates a Secret for each revision, so <c>helm upgrade</c> with <c>only</c> is refused. A refused <c>helm uninstall</c> has
 /// already marked this site's last Secret, which then needs a <c>reset</c>.
 /// </remarks>
-internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) : IWriteStep
+internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls, WriteObserver observer) : IWriteStep
 {
     /// <summary>Most bytes of a replica, its differences and a request that changes it alone, together.</summary>
     private const int DifferenceSizeMax = 256 * 1024;
@@ -99,13 +101,20 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
         {
             await parts.SaveAsync(record, fields);
         }
-        else if ((await parts.Documents.ReadAnyhowAsync(record, change)).Document is { } after)
+        else if (await ObserveAsync(change, record, reply) is { } after)
         {
             await parts.SaveAsync(record, parts.FieldsOf(record, after, form));
             if (WarningOf(key, form, reply.Response?.Status, fields, before, after) is { } warning) write.Warn(warning);
         }
 
         return WriteOutcome.Of(reply, site, key.Service);
+    }
+
+    private async Task<Document?> ObserveAsync(DecodedOperation change, ReplicantRecord record, ServiceReply reply)
+    {
+        var job = ExecutionJob.Direct(change, _context.Site, record) with { RecordsChange = true };
+        var write = await observer.ObserveAsync(job, record, before: null, reply.Response?.Status ?? 0, reply.Response);
+        return (parts.Documents.After(record, write) ?? await parts.Documents.ReadAnyhowAsync(record, change)).Document;
     }
 
     // What the request has written, and is not the site's own for all that; null for nothing.

@@ -48,6 +48,7 @@ internal sealed record ReplicaRead(ServiceReply Reply, Document? Document = null
 /// <remarks>A replica has the common values in the place of its site's own, unless <c>isActual</c> asks for those.</remarks>
 internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance instance, RequestBuilder requests, bool isActual = false)
 {
+    private static readonly ServiceReply Echoed = new(ReplyKind.Responded, new BufferedResponse(200, default, default), "");
     private static readonly ReplicaRead Unreadable = new(new(ReplyKind.Responded, new BufferedResponse(405, default, default), ""));
 
     /// <exception cref="IOException">The profile here lacks the kind.</exception>
@@ -101,14 +102,13 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
         return Interpret(replicant, await instance.Contents.ReadAsync(query, context.Closing));
     }
 
-    /// <summary>The replica in a read that was made for another purpose; null where that cannot stand for one of its own.</summary>
-    public ReplicaRead? Reuse(ReplicantRecord replicant, ContentRead? read) =>
-        read is { Content: not null } && read.Key == replicant.Key
-            && ShapeOf(replicant.Key, replicant.Resource).Kind.Interchangeable.IsEmpty
-            ? Interpret(replicant, read)
-            : null;
+    /// <summary>The replica as a write has left it; null where what was observed cannot stand for a read of its own.</summary>
+    public ReplicaRead? After(ReplicantRecord replicant, ObservedWrite? write) =>
+        write is null || write.Replicant.Key != replicant.Key ? null
+        : write.After.Echo is { } echo ? new(Echoed, ShapeOf(replicant.Key, replicant.Resource).Read(echo)) { Content = echo }
+        : Reuse(replicant, write.After.Read, write.Request);
 
-    /// <summary>The same, where the read is the one that <see cref="ReadAsync"/> would make for a request.</summary>
+    /// <summary>A read that was made for another purpose; null unless <see cref="ReadAsync"/> would make the same for a request.</summary>
     public ReplicaRead? Reuse(ReplicantRecord replicant, ContentRead? read, DecodedOperation request) =>
         read is { Content: not null } && read.Key == KeyReadFor(replicant, request) ? Interpret(replicant, read) : null;
 
@@ -138,8 +138,8 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
             ? read
             : await ReadAsync(replicant, AsOperator(replicant));
 
-    /// <summary>The replica in the response to a change of it; null unless that looks just like a read.</summary>
-    public Document? DocumentIn(BufferedResponse? response, RequestForm form, Document? before)
+    /// <summary>The replica in the response to a request that the agent has made up; null unless that looks just like a read.</summary>
+    public Document? DocumentIn(BufferedResponse? response, RequestForm form, Document before)
     {
         var (shape, key) = (form.Shape, form.Request.Replicant);
         if (response is not { Status: 200 or 201, IsOutline: false } || shape.NeedsOwnReads || form.Below.Length > 0) return null;
@@ -153,7 +153,7 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
         // A client may ask for a table, or for the metadata alone.
         if (shape.Traits.EchoesWrites) return form.Request.Header("Accept").Contains("as=", StringComparison.Ordinal) ? null : after;
 
-        var isAlike = before?.Fields.All.Count == after.Fields.All.Count && after.Fields.All.All(field => before.Fields.Has(field.Path));
+        var isAlike = before.Fields.All.Count == after.Fields.All.Count && after.Fields.All.All(field => before.Fields.Has(field.Path));
         return isAlike ? after : null;
     }
 }

@@ -240,7 +240,7 @@ internal sealed class AuthorWrites(
         StepResult result;
         try
         {
-            result = await capture.RecordAsync(author, write, new(record, actor), isMade, outcome is not { Kind: OutcomeKind.Done });
+            result = await capture.RecordAsync(author, write, new(record, actor), isMade, outcome);
         }
         catch (CommandException e) when (e.Status < 500)
         {

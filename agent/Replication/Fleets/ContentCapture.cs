@@ -8,6 +8,7 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
@@ -24,8 +25,8 @@ namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>Reads a resource at the author as for a copy, and records it in the draft with the containers that it needs.</summary>
 internal sealed class ContentCapture(
-    ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records, ReplicaViewer viewer,
-    WriterBook book)
+    ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records,
+    WriteObserver observer, WriterBook book)
 {
     // The kinds that have no definition, since the service has them built in. Each write would ask again.
     private readonly ExpiringMap<ReplicantKey, bool> _builtIn = new(256, TimeSpan.FromMinutes(1), context.Time);
@@ -35,10 +36,11 @@ internal sealed class ContentCapture(
     /// <param name="write">The write, whose user reads.</param>
     /// <param name="replica">The resource here, and the user for whom followers act.</param>
     /// <param name="isMade">Whether the write has created it.</param>
-    /// <param name="isInDoubt">Whether the service may not have executed it.</param>
+    /// <param name="outcome">Its outcome; null when that is not known.</param>
     /// <returns>A step that is done has a warning for the client as its detail.</returns>
     /// <exception cref="IOException">The service cannot be asked now, or the disk fails.</exception>
-    public async Task<StepResult> RecordAsync(Author author, DecodedOperation write, HeldReplica replica, bool isMade, bool isInDoubt)
+    public async Task<StepResult> RecordAsync(
+        Author author, DecodedOperation write, HeldReplica replica, bool isMade, ExecutionOutcome? outcome)
     {
         var (record, kind) = (replica.Record, context.ResourceOf(replica.Record)!);
         var original = await ReadAsync(write, record);
@@ -52,10 +54,12 @@ internal sealed class ContentCapture(
 
         var known = author.Draft.Find(address);
         var before = known is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(known.Content));
-        var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
+        var observed = ObservedIn(outcome, record) ?? observer.Recover(write, record, original.Read);
+        var content = await ContentOfAsync(original, observed, replica.Actor, isMade ? null : before);
         var (writers, warning) = ((Writers?)null, "");
-        if (isInDoubt && IfUnchanged(kind, record, before, content) is { } kept) (content, writers) = (kept, Writers.In(before!));
-        if (writers is null) (writers, warning) = await book.AfterAsync(author, write, record, content, isMade ? null : known);
+        if (outcome is not { Kind: OutcomeKind.Done } && IfUnchanged(kind, record, before, content) is { } kept)
+            (content, writers) = (kept, Writers.In(before!));
+        if (writers is null) (writers, warning) = await book.AfterAsync(author, write, observed, content, isMade ? null : known);
         content = WithWriters(content, writers);
         var needs = NeedsOf(write.Profile, content.Create);
         foreach (var container in needs.Where(static need => need.Reference is null))
@@ -103,6 +107,10 @@ internal sealed class ContentCapture(
         var hash = Store(author, await ContentOfAsync(original, null, actor, null));
         if (!hash.IsNone) author.Write(new(DraftChangeKind.Update, new(address, hash, EntryMarks.Lasting | EntryMarks.Brought)), default);
     }
+
+    // The executor's record of a new resource is not the fleet's.
+    private static ObservedWrite? ObservedIn(ExecutionOutcome? outcome, ReplicantRecord record) =>
+        outcome?.Observed is { After.Fields: not null } seen ? seen with { Replicant = record } : null;
 
     // A user who has no value in the resource, as after an empty patch, has shown no right to it.
     private static FleetContent WithWriters(FleetContent content, Writers writers)
@@ -182,7 +190,7 @@ internal sealed class ContentCapture(
             : original;
     }
 
-    private async Task<FleetContent> ContentOfAsync(Original original, DecodedOperation? write, Actor actor, FleetContent? before)
+    private async Task<FleetContent> ContentOfAsync(Original original, ObservedWrite? write, Actor actor, FleetContent? before)
     {
         using var lease = new BlobLease(blobs);
         original.Content.ForgetOwn();
@@ -193,7 +201,7 @@ internal sealed class ContentCapture(
         var earlier = JsonTree.TryParse((before?.Pins ?? default).Span) as JsonObject;
         if (write is not null && !kind.Choosable.IsEmpty && JsonTree.TryParse(create.Body.Span) is JsonObject copy)
         {
-            var chosen = PinnedFields.WithChosen(kind, copy.DeepClone().AsObject(), original.Content.Item, write, earlier ?? []);
+            var chosen = PinnedFields.WithChosen(kind, copy.DeepClone().AsObject(), original.Content.Item, write.Request, earlier ?? []);
             if ((pins = PinnedFields.Beyond(chosen, copy)).Count > 0) create = create.WithBody(JsonTree.BytesOf(chosen));
         }
 
@@ -215,12 +223,12 @@ internal sealed class ContentCapture(
 
     // What a service makes for itself differs at each site, and must not fail a follower.
     private DecodedOperation OfWrittenFields(
-        DecodedOperation repair, ResourceProfile kind, Original original, DecodedOperation? write, FleetContent? before)
+        DecodedOperation repair, ResourceProfile kind, Original original, ObservedWrite? write, FleetContent? before)
     {
         var note = index.Notes.Of(original.Record.Key);
         if (kind is not { Traits.RecordsWriters: false, Copy.Fields.IsEmpty: true } || !original.Content.IsJson
             || !note.Has(NoteMarks.Written)) return repair;
-        var named = note.Fields.Select(static field => field.Name).Union(PatchedBy(write, kind, original));
+        var named = note.Fields.Select(static field => field.Name).Union(PatchedBy(write));
         return repair.Repairing(named.Union(before?.Repair.RepairedFields() ?? []).Order());
     }
 
@@ -230,13 +238,10 @@ internal sealed class ContentCapture(
 
     // A baseline watches a field once a write has altered it. But a follower may have another value also where the author's has stayed.
     // A PUT does not count, since it returns what its client has read, with the service's own values.
-    private IEnumerable<uint> PatchedBy(DecodedOperation? write, ResourceProfile kind, Original original)
-    {
-        if (write is not { Method: "PATCH" } || viewer.Parse(original.Record, original.Read!).Fields is not { } after) return [];
-        var written = new WrittenFields(FieldSelection.SentIn(kind, write, write.Body), write.Body, after);
-        return written.Paths.Where(path => after[path] is { LooksOwn: false } && written.IsAsWritten(path))
-            .Take(Baseline.FieldsMax).Select(FieldNames.Of);
-    }
+    private static IEnumerable<uint> PatchedBy(ObservedWrite? write) => write is { Request.Method: "PATCH", After.Fields: { } after }
+        ? write.Written.Paths.Where(path => after[path] is { LooksOwn: false } && write.Written.IsAsWritten(path))
+            .Take(Baseline.FieldsMax).Select(FieldNames.Of)
+        : [];
 
     private static Operation Bare(DecodedOperation request) =>
         request.AsRecorded() with { Headers = HeaderLines.Where(request.Headers.Span, name => !Actor.IsOfUser(name, request.Profile)) };

@@ -21,13 +21,13 @@ internal sealed class SiteFleets : IEditionComparer
     private readonly AuthorWrites _writes;
 
     public SiteFleets(
-        ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, ReplicaViewer viewer,
+        ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, WriteObserver observer,
         BroadWrites broad, Func<string, DriftMode> driftOf, Action<string> warn, bool hasBegunEmpty, bool isCopy)
     {
         var (context, instance) = (shared.Context, shared.Instance);
         (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
         var book = new WriterBook(context, shared.Blobs, broad, new(context, repairer));
-        var capture = new ContentCapture(context, shared.Index, instance, shared.Blobs, _records, viewer, book);
+        var capture = new ContentCapture(context, shared.Index, instance, shared.Blobs, _records, observer, book);
         _writes = new(context, instance, shared.Executor, sender, _records, capture, isCopy);
         var requests = new FollowerRequests(context, instance, shared.Executor);
         var following = new FollowerParts(

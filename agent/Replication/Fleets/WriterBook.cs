@@ -5,12 +5,12 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 
@@ -34,11 +34,11 @@ internal sealed class WriterBook(ReplicationContext context, BlobStore blobs, Br
     /// <summary>The writers of a resource that a write has left, and what its client is told of them; empty for nothing.</summary>
     /// <param name="author">The author.</param>
     /// <param name="write">The write.</param>
-    /// <param name="record">The resource at the author.</param>
+    /// <param name="observed">What it has done to the resource at the author.</param>
     /// <param name="content">The resource, with the write's user.</param>
     /// <param name="known">Its entry before the write; null for a new resource.</param>
     public async Task<(Writers Writers, string Warning)> AfterAsync(
-        Author author, DecodedOperation write, ReplicantRecord record, FleetContent content, Entry? known)
+        Author author, DecodedOperation write, ObservedWrite observed, FleetContent content, Entry? known)
     {
         // Nobody has written a container that was only brought along.
         var kind = context.ResourceOf(content.Create)!;
@@ -57,22 +57,25 @@ internal sealed class WriterBook(ReplicationContext context, BlobStore blobs, Br
         var writers = Attribution.After(content.Actor, named, now, before, applied);
         string[] warnings = before?.Fields is not { } was ? [WarningOf(author, writers)] :
         [
-            WarningOf(author, writers), WarningOfUnnamed(write, named, was, now),
-            empties.WarningOf(record, named, (former!, was), (content, now)),
+            WarningOf(author, writers), WarningOfUnnamed(observed, named, was, now),
+            empties.WarningOf(observed.Replicant, named, (former!, was), (content, now)),
         ];
         return (writers, string.Join(". ", warnings.Where(static one => one.Length > 0)));
     }
 
     // Nothing tells a value that a write by filter has left from one that the service has derived from this request.
-    private string WarningOfUnnamed(DecodedOperation write, NamedFields named, ContentFields was, ContentFields now)
+    private string WarningOfUnnamed(ObservedWrite write, NamedFields named, ContentFields was, ContentFields now)
     {
-        if (named.IsWhole || broad.CauseOf(write.Replicant) is not { Length: > 0 } cause) return "";
-        var fields = now.All.All
+        if (named.IsWhole) return "";
+        var cause = broad.CauseOf(write.Request.Replicant);
+        var fields = string.Join(", ", now.All.All
             .Where(field => field.Kind == FieldKind.Leaf && now.Updates(field.Path) && was.All.Has(field.Path)
-                && now.IsChangedSince(was, field) && !named.Has(field.Path) && !named.Mentions(field.Path))
-            .Take(NamedFieldsMax).Select(static field => FieldPointer.Display(field.Path)).ToList();
-        return fields is [] || !named.IsPlain ? ""
-            : $"the fleet also gets a change of {string.Join(", ", fields)} as this request's, which {cause} may have made";
+                && now.IsChangedSince(was, field) && !named.Has(field.Path) && !named.Mentions(field.Path)
+                && (cause.Length > 0 ? named.IsPlain : write.HasLeftAlone(field.Path)))
+            .Take(NamedFieldsMax).Select(static field => FieldPointer.Display(field.Path)));
+        return fields.Length == 0 ? ""
+            : cause.Length > 0 ? $"the fleet also gets a change of {fields} as this request's, which {cause} may have made"
+            : $"the fleet also gets a change of {fields}, which was made at {context.Site} before this request, bypassing the agent";
     }
 
     // Some sites may not keep a resource's users apart.

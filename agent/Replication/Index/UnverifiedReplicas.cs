@@ -76,11 +76,8 @@ internal sealed class UnverifiedReplicas
         _count = _added = _all.Count;
     }
 
-    /// <summary>Grows with each suspicion that is raised.</summary>
-    public int Added => Volatile.Read(ref _added);
-
     /// <summary>Grows with each suspicion that is raised or ends.</summary>
-    public int Changes => Added + Volatile.Read(ref _removed);
+    public int Changes => Volatile.Read(ref _added) + Volatile.Read(ref _removed);
 
     // As a key of its own, it says that there may be others. That spares a start the scan.
     private static ReadOnlySpan<byte> Prefix => "Q"u8;

@@ -1,4 +1,3 @@
-using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
@@ -45,26 +44,6 @@ internal sealed record ReplicaCheck(string Site, ReplicaState State, string Deta
     public bool IsGone { get; init; }
 
     public bool IsWrong => State is ReplicaState.Differs or ReplicaState.Missing;
-
-    /// <summary>
-    /// A site's state by a verdict. A comparison holds all others against this site, and so blames them where that is wrong.
-    /// </summary>
-    /// <param name="site">The site.</param>
-    /// <param name="compared">What a comparison with this site's replica has found there; null for nothing.</param>
-    /// <param name="finding">The finding on the replicant; null for none.</param>
-    /// <param name="self">This site.</param>
-    public static ReplicaCheck? ByVerdict(string site, ReplicaCheck? compared, Finding? finding, string self)
-    {
-        if (finding is null || compared is { State: ReplicaState.Behind or ReplicaState.Awaited or ReplicaState.Missing }) return compared;
-        var at = DateTimeOffset.FromUnixTimeMilliseconds(finding.SinceUnixMs);
-        if (!finding.HasCulprit && compared is not null) return compared;
-        if (finding.Missing.Contains(site)) return new(site, ReplicaState.Missing, "not found") { At = at };
-        if (finding.Differing.Contains(site))
-            return compared is { State: ReplicaState.Differs } ? compared : new(site, ReplicaState.Differs, finding.Fields) { At = at };
-        return finding.IsWrong(self) && compared is { State: ReplicaState.Differs }
-            ? new(site, ReplicaState.Same) { At = compared.At }
-            : compared;
-    }
 
     /// <summary>What the index and the backlog say of a site's replica, without asking any service.</summary>
     /// <param name="record">The replicant.</param>

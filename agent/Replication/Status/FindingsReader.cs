@@ -4,6 +4,8 @@ using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Triggers;
+using Cheops.Agent.Replication.Watching;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Status;
@@ -50,10 +52,15 @@ internal sealed class FindingsReader(
     private FindingVitals Describe(NamedFinding named, string site)
     {
         var (key, finding) = (named.Key, named.Finding.HasCulprit ? named.Finding.Among(one => one == site)! : named.Finding);
+        var advice = finding is { HasCulprit: false, Missing.IsEmpty: true } && index.Find(key) is { } record
+            ? UnwritableParts.AdviceOn(context.ResourceOf(record), finding.Fields)
+            : null;
         return new(site, key.Service, key.DisplayPath(), finding.Missing.Contains(site) ? "" : finding.Fields, finding.IsDrift)
         {
-            Text = finding.Describe(),
-            Commands = finding.CommandsFor(key),
+            Text = advice is null ? finding.Describe() : $"{finding.Describe()}. {advice}",
+            Commands = advice is null
+                ? finding.CommandsFor(key)
+                : [Shell.Command("cheops replicants check", key.DisplayPath(), "-s", key.Service)],
             IsUndone = site == context.Site && checking.Automatic.IsUndone(key),
             BehindAt = groups.Find(named.Group)?.BacklogOf(key).Failed.FirstOrDefault(Lapses.IsBehind)?.Origin ?? "",
         };

@@ -60,7 +60,7 @@ internal sealed class ReplicationStatus(
         ReplicantRecord record, ISiteGroup? group, ReplicantBacklog? backlog, string member, Finding? verdict)
     {
         var pending = backlog?.OpenAt(member) ?? 0;
-        var last = ReplicaCheck.ByVerdict(member, checks.LastAt(record.Key, member), verdict, site);
+        var last = ReplicaStatus.Of(member, checks.LastAt(record.Key, member), verdict, site);
         var state = StateOf(record, backlog, member, last);
         var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
         var finding = seemsIntact && last is { IsWrong: true } ? last : null;

@@ -60,7 +60,12 @@ internal sealed class ListedElements(ReplicaCollections collections, ReplicaNote
         {
             var baseline = viewer.BaselineOf(record.Key, note);
             var moved = baseline.MovedIn(fields);
-            if (moved.Count == 0 && baseline.Fields.All(field => !fields.IsExempt(field.Name)))
+
+            // A list may leave out what the read of one item shows, so only a form that it has counts.
+            var forms = viewer.ExactMovedIn(record.Key, note, fields)
+                .SelectMany(one => fields.Exact.Forms.Where(form => form.Name == one.Name)).ToList();
+            foreach (var form in forms) digest = unchecked(digest + form.HashWith(baseline.Salt));
+            if (moved.Count + forms.Count == 0 && baseline.Fields.All(field => !fields.IsExempt(field.Name)))
                 return new(Shown.AsBaseline, ShowsChanges: true, operation);
             foreach (var (name, value) in fields.HashesOf(moved, baseline.Salt)) digest = unchecked(digest + (((long)name << 32) | value));
         }

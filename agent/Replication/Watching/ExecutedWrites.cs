@@ -63,7 +63,8 @@ internal sealed class ExecutedWrites(string site, BroadWrites writes, WriteReach
         var operation = job.Operation;
         if (operation.Kind != OperationKind.Create) return false;
         var view = done.MetaId.Length > 0 ? job.View with { Key = job.View.Key with { MetaId = done.MetaId } } : job.View;
-        var isMade = done.Result.LocalId.Length > 0 && !view.MayBeAction && (operation.Method == "POST" || done.After?.Content is not null);
+        var isMade = done.Result.LocalId.Length > 0 && !view.MayBeAction
+            && (operation.Method == "POST" || done.Observed?.After.Read?.Content is not null);
         return reach.IsCreate(
             operation.Replicant.Service, MatchOf(operation), Encoding.ASCII.GetBytes(operation.Method),
             Encoding.UTF8.GetBytes(operation.Path), isMade ? 201 : done.Result.Status, isLocated: isMade);

@@ -6,6 +6,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
@@ -61,16 +62,18 @@ internal static class FieldSelection
             compared.Remove(FieldPointer.PartsMember);
             if (!kind.Copy.Parts.IsEmpty && PartFields.Of(DocumentShape.Of(kind), content) is { Count: > 0 } parts)
                 compared[FieldPointer.PartsMember] = parts;
-            var leaves = new List<Leaf>(compared.Count);
+            var (leaves, forms) = (new List<Leaf>(compared.Count), new List<Leaf>());
             foreach (var field in FieldsOf(kind, compared))
             {
                 if (IsValue(kind, field) && LeafOf(kind, field, content.Item) is { } leaf) leaves.Add(leaf);
+                if (FormOf(kind, field) is { } form) forms.Add(form);
             }
 
             leaves.AddRange(LooseIn(kind, compared));
             return new(leaves, () => ExemptIn(kind, content, compared))
             {
                 AreAllUsers = kind.Traits.RecordsWriters || !kind.Copy.Fields.IsEmpty || !kind.Copy.Compares.IsEmpty,
+                Exact = new(forms, DigestsOf(kind, content), () => IgnoredIn(kind, ignored, content, leaves)),
             };
         }
         catch (InvalidOperationException)
@@ -115,6 +118,16 @@ internal static class FieldSelection
         {
             return null;
         }
+    }
+
+    /// <summary>The exact values that a write has set, and that its replica shows so.</summary>
+    public static IEnumerable<Leaf> ExactAsWritten(ObservedWrite write)
+    {
+        var (shown, kind) = (write.After.Fields!.Exact, write.Request.ResourceProfile!);
+        if (write.IsStoredAsSent) return shown.Forms.Concat(shown.Ignored);
+        return shown.Forms.Count > 0 && write.Sent is not null && JsonTree.TryParse(write.Body.Span) is JsonObject sent
+            ? shown.Forms.Intersect(FieldsOf(kind, sent).Select(field => FormOf(kind, field)).OfType<Leaf>())
+            : [];
     }
 
     /// <summary>The strings in the response to a create that its service may have made up: no ids, times or links.</summary>
@@ -208,6 +221,40 @@ internal static class FieldSelection
         return owner.IsAny(FieldOwner.LinkText) && DocumentEditor.At(item, field.Path) is { } link
             ? leaf with { Shown = link.ToJsonString() }
             : leaf;
+    }
+
+    // Null unless a baseline levels the field's form.
+    private static Leaf? FormOf(ResourceProfile kind, Field field) => field switch
+    {
+        { Kind: FieldKind.Leaf, Content: ['[', not '{', ..] list } when !kind.Traits.EchoesWrites && list.Contains(',')
+            && !FieldPointer.IsPart(field.Path) => ExactValues.Of(field.Path, list),
+        { Kind: FieldKind.Empty, Content: "{}" } when FieldPointer.Parent(field.Path) is var path && DocumentDiff.IsSelector(path) =>
+            ExactValues.Of(path, "{}"),
+        _ => null,
+    };
+
+    private static Leaf[] DigestsOf(ResourceProfile kind, ResourceContent content) => kind.Copy.Parts.IsEmpty ? [] :
+    [
+        .. UnwritableParts.Of(kind).Select(part => ExactValues.Of(
+            FieldPointer.Member("/" + FieldPointer.PartsMember, part.Name),
+            Field.Quote(string.Join('\n', content.KeysOf(part).Order(StringComparer.Ordinal))))),
+    ];
+
+    // What the profile or a division says to differ is no user's.
+    private static List<Leaf> IgnoredIn(ResourceProfile kind, ImmutableArray<FieldPath> ignored, ResourceContent content, List<Leaf> leaves)
+    {
+        try
+        {
+            var compared = leaves.Select(static leaf => (leaf.Path, leaf.Content)).ToHashSet();
+            return [.. from field in ValuesIn(kind, content.Item)
+                       where field.Kind == FieldKind.Leaf && !compared.Contains((field.Path, ContentOf(kind, field)))
+                       where !FieldPointer.IsPart(field.Path) && !FieldPointer.IsAmong(field.Path, [.. ignored, .. kind.SiteSpecific])
+                       select ExactValues.Of(field.Path, field.Content!)];
+        }
+        catch (InvalidOperationException)
+        {
+            return [];
+        }
     }
 
     // A service may keep a list as a set, and show it in any order.

@@ -17,22 +17,6 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Watching;
 
-/// <summary>What one read has shown of a replica. <see cref="ObservedState.Gone"/> is any 404 here, which may only hide it.</summary>
-internal sealed record WatchedRead(ObservedState State)
-{
-    /// <summary>Null unless the replica is present, and its fields can be watched.</summary>
-    public ReplicaFields? Fields { get; init; }
-
-    /// <summary>Null for a response to a change, and for a HEAD.</summary>
-    public ContentRead? Read { get; init; }
-
-    /// <summary>The service's reply; the default where none was asked for.</summary>
-    public ServiceReply Reply { get; init; }
-
-    /// <summary>Whether the replica is data, or too large for a document.</summary>
-    public bool IsBulky { get; init; }
-}
-
 /// <summary>Reads this site's replicas as the fields that a baseline watches.</summary>
 internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance instance, IReplicaVariant variants, CredentialSeal seal)
 {
@@ -43,6 +27,10 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
 
     public Baseline BaselineOf(ReplicantKey key, ReplicaNote note) =>
         new(note.Fields, [.. _secret, .. Encoding.UTF8.GetBytes($"{key.Service}\0{key.Collection}\0{key.MetaId}\0")], note.HasBaseline);
+
+    /// <summary>The exact values that users wrote, and that a replica does not show any more.</summary>
+    public IEnumerable<WatchedField> ExactMovedIn(ReplicantKey key, ReplicaNote note, ReplicaFields now) =>
+        note.Exact.IsEmpty ? [] : now.Exact.MovedFrom(note.Exact, BaselineOf(key, note).Salt);
 
     /// <summary>The site's own read of a replicant, as operators' commands make it.</summary>
     public DecodedOperation AsOperator(ReplicantRecord record) =>
@@ -109,13 +97,17 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
             : read;
 
     /// <summary>The fields in the response to a change; null unless that is a JSON object.</summary>
-    public ReplicaFields? FieldsIn(ReplicantRecord record, DecodedOperation operation, BufferedResponse? response)
+    public ReplicaFields? FieldsIn(ReplicantRecord record, DecodedOperation operation, BufferedResponse? response) =>
+        EchoIn(record, operation, response)?.Fields;
+
+    /// <summary>The response to a change, taken for a read; null unless it is a JSON object.</summary>
+    public WatchedRead? EchoIn(ReplicantRecord record, DecodedOperation operation, BufferedResponse? response)
     {
         if (response is not { Status: 200 or 201, IsOutline: false } || response.Body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..])
             return null;
         var body = instance.Ids.ToMeta(record.Key, record.Key.ItemPath(record.LocalIds[context.Site]), response.Body);
         return ResourceContent.Of(body.Span) is { IsJson: true } content
-            ? FieldsOf(record, operation.ResourceProfile!, content, body)
+            ? new(ObservedState.Present) { Fields = FieldsOf(record, operation.ResourceProfile!, content, body), Echo = content }
             : null;
     }
 

@@ -98,7 +98,7 @@ internal sealed class WritePipeline
                 foreach (var lack in await write.Needs.FindLacksAsync()) write.Warn(lack);
             }
 
-            if (write.Request.Exchange.Observation is { } seen) await new WriteObserver(_parts, write, seen).RunAsync(outcome);
+            if (write.Request.Exchange.Observation is { } seen) await new TrialObserver(_parts, write, seen).RunAsync(outcome);
             return outcome;
         }
         finally

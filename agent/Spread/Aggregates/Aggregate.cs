@@ -119,10 +119,10 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
     }
 
     /// <summary>Whether an agent has reported a site in one of the states of <paramref name="any"/>.</summary>
-    public bool Is(string site, ReplicaState any) => _states?.Is(site, any) == true;
+    public bool Is(string site, ReportedState any) => _states?.Is(site, any) == true;
 
     /// <summary>Whether a site is reported without a replica, so that a resource of that name there is its own.</summary>
-    public bool LacksReplica(string site) => Is(site, ReplicaState.Missing);
+    public bool LacksReplica(string site) => Is(site, ReportedState.Missing);
 
     /// <summary>Whether what a site has responded is its replica or share, and not a resource of its own.</summary>
     public bool HasPartIn(SiteObservation site) => site.Has && (IsKnown ? !LacksReplica(site.Site) : site.HasReplica);
@@ -200,7 +200,8 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
             var part = one == site ? null : Parts.GetValueOrDefault(one);
             var json = one == site ? own : part?.Json;
             var isLost = part?.Kind == PartKind.None && ShouldHavePart(one, own);
-            if (Is(one, ReplicaState.Failed) || WhyUnfinished(one, part?.Kind, isLost) is not null) all.Add(new(one, null, IsPending(one)));
+            if (Is(one, ReportedState.Failed) || WhyUnfinished(one, part?.Kind, isLost) is not null)
+                all.Add(new(one, null, IsPending(one)));
             else if (json is not null) all.Add(new(one, Sums.CellsIn(json, profile.Lists.Table) ?? json));
         }
 
@@ -291,7 +292,7 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
     {
         foreach (var other in Executing)
         {
-            if (!Is(other, ReplicaState.Failed)) continue;
+            if (!Is(other, ReportedState.Failed)) continue;
             var why = $"a change of {Name} has failed at {other}: see 'cheops operations'";
             Warnings.Add(why);
             rules?.Fail(aggregate, why);
@@ -328,11 +329,11 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
         && (Division is null || (_states is not null && HasShare(Division, site)));
 
     // A change that is open may still bring the replica, and one that has failed has its own warning.
-    private bool NeedsRepair(string site) => IsKnown && !IsEnding && !Is(site, ReplicaState.Failed) && !Sites.Any(IsPending);
+    private bool NeedsRepair(string site) => IsKnown && !IsEnding && !Is(site, ReportedState.Failed) && !Sites.Any(IsPending);
 
     private static bool HasShare(Division division, string site) => division.Totals.Any(total => division.ShareOf(site, total.Name) > 0);
 
-    private bool IsPending(string site) => Is(site, ReplicaState.Pending | ReplicaState.Behind);
+    private bool IsPending(string site) => Is(site, ReportedState.Pending | ReportedState.Behind);
 
     private List<string> FailedFirst(IEnumerable<string> all, string but, IStatusRules? rules)
     {

@@ -111,7 +111,7 @@ internal sealed class AggregateReads(
     }
 
     private ImmutableArray<string> InScope(IEnumerable<string> sites, ReplicaStates states) =>
-        [.. sites.Where(one => scope.Contains(one) && !states.Is(one, ReplicaState.Removed))];
+        [.. sites.Where(one => scope.Contains(one) && !states.Is(one, ReportedState.Removed))];
 
     private string IdentityHere(Replicant? replicant) =>
         replicant?.Record?.Identities.GetValueOrDefault(site) is { } own and not ResourceIdentity.ByName && !IdentityDigests.AreIn(own)

@@ -111,6 +111,6 @@ internal static class AggregateResponses
 
     // Where no other site is asked, only the states show which are away.
     private static IEnumerable<string> OfAway(Aggregate aggregate, string showing, string here) => aggregate.Sites
-        .Where(site => site != showing && aggregate.Is(site, ReplicaState.Unreachable))
+        .Where(site => site != showing && aggregate.Is(site, ReportedState.Unreachable))
         .Select(away => WarningHeader.Of(here, $"this status omits {away}, which is down"));
 }

@@ -6,7 +6,7 @@ namespace Cheops.Agent.Spread.Asking;
 
 /// <summary>The words of <c>Cheops-Replicas</c> that change what a read shows.</summary>
 [Flags]
-internal enum ReplicaState
+internal enum ReportedState
 {
     /// <summary>Any other word, such as <c>applied</c>.</summary>
     None = 0,
@@ -36,9 +36,9 @@ internal enum ReplicaState
 /// </summary>
 internal sealed class ReplicaStates
 {
-    private readonly ImmutableArray<ReplicaState> _states;
+    private readonly ImmutableArray<ReportedState> _states;
 
-    private ReplicaStates(ImmutableArray<string> sites, ImmutableArray<ReplicaState> states) => (Sites, _states) = (sites, states);
+    private ReplicaStates(ImmutableArray<string> sites, ImmutableArray<ReportedState> states) => (Sites, _states) = (sites, states);
 
     /// <summary>The states of a resource that is no replicant.</summary>
     public static ReplicaStates None { get; } = new([], []);
@@ -59,19 +59,19 @@ internal sealed class ReplicaStates
         var entries = header.Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         if (entries.Length == 0) return None;
         var sites = ImmutableArray.CreateBuilder<string>(entries.Length);
-        var states = ImmutableArray.CreateBuilder<ReplicaState>(entries.Length);
+        var states = ImmutableArray.CreateBuilder<ReportedState>(entries.Length);
         foreach (var entry in entries)
         {
             var equals = entry.IndexOf('=', StringComparison.Ordinal);
             sites.Add(equals < 0 ? entry : entry[..equals]);
-            states.Add(equals < 0 ? ReplicaState.None : StateOf(entry.AsSpan(equals + 1)));
+            states.Add(equals < 0 ? ReportedState.None : StateOf(entry.AsSpan(equals + 1)));
         }
 
         return new(sites.MoveToImmutable(), states.MoveToImmutable());
     }
 
     /// <summary>Whether a site is reported in one of the states of <paramref name="any"/>.</summary>
-    public bool Is(string site, ReplicaState any)
+    public bool Is(string site, ReportedState any)
     {
         for (var i = 0; i < Sites.Length; i++)
         {
@@ -85,14 +85,14 @@ internal sealed class ReplicaStates
     public ReplicaStates With(ReplicaStates other) => new(Sites.AddRange(other.Sites), _states.AddRange(other._states));
 
     // A word may have a count after it.
-    private static ReplicaState StateOf(ReadOnlySpan<char> word) => (word.IndexOf('(') is >= 0 and var end ? word[..end] : word) switch
+    private static ReportedState StateOf(ReadOnlySpan<char> word) => (word.IndexOf('(') is >= 0 and var end ? word[..end] : word) switch
     {
-        "pending" => ReplicaState.Pending,
-        "behind" => ReplicaState.Behind,
-        "failed" => ReplicaState.Failed,
-        "missing" => ReplicaState.Missing,
-        "removed" => ReplicaState.Removed,
-        "unreachable" => ReplicaState.Unreachable,
-        _ => ReplicaState.None,
+        "pending" => ReportedState.Pending,
+        "behind" => ReportedState.Behind,
+        "failed" => ReportedState.Failed,
+        "missing" => ReportedState.Missing,
+        "removed" => ReportedState.Removed,
+        "unreachable" => ReportedState.Unreachable,
+        _ => ReportedState.None,
     };
 }

@@ -119,7 +119,7 @@ internal static class ReplicaChoice
         return planned with { Notes = [.. ResponseNote.OfMissing(others, facts.Here, "search")] };
 
         bool IsStillToDelete(SiteObservation one) =>
-            others.IsSilent(one) && ending.Sites.Contains(one.Site) && search.EndingStates.Is(one.Site, ReplicaState.Pending);
+            others.IsSilent(one) && ending.Sites.Contains(one.Site) && search.EndingStates.Is(one.Site, ReportedState.Pending);
     }
 
     // What another site's 401 means, the collaboration for one site knows.

@@ -94,7 +94,7 @@ internal sealed record DocumentDiff
     {
         (JsonObject, JsonObject) => true,
         (JsonObject { Count: 0 }, null) or (null, JsonObject { Count: 0 })
-            when SeesEmpties || (HasSelectors && place.Name.EndsWith("selector", StringComparison.OrdinalIgnoreCase)) => false,
+            when SeesEmpties || (HasSelectors && IsSelector(place.Name)) => false,
         (JsonObject, null) or (null, JsonObject) => IsLenient,
         _ => false,
     };
@@ -109,6 +109,9 @@ internal sealed record DocumentDiff
             ? before.ToJsonString() == after!.ToJsonString()
             : JsonNode.DeepEquals(before, after);
     }
+
+    /// <summary>Whether a name or a path is that of a selector.</summary>
+    public static bool IsSelector(string name) => name.EndsWith("selector", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Whether a value is absent, null or an empty list.</summary>
     public static bool IsNothing(JsonNode? value) => value is null or JsonArray { Count: 0 };

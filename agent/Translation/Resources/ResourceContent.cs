@@ -124,12 +124,12 @@ internal sealed class ResourceContent
     /// <summary>The elements of a part that another content lacks. Their order does not count, but their number does.</summary>
     public List<JsonObject> ElementsBeyond(ResourceContent other, PartProfile part)
     {
-        var others = other.ElementsOf(part).ConvertAll(KeyOf);
-        return ElementsOf(part).FindAll(element => !others.Remove(KeyOf(element)));
-
-        string KeyOf(JsonObject element) =>
-            string.Join('\0', part.Fields.Select(name => JsonTree.TextOf(element[name] ?? JsonTree.At(element, name.Split('.')))));
+        var others = other.KeysOf(part);
+        return ElementsOf(part).FindAll(element => !others.Remove(KeyOf(part, element)));
     }
+
+    /// <summary>What is compared of each element of a part.</summary>
+    public List<string> KeysOf(PartProfile part) => ElementsOf(part).ConvertAll(element => KeyOf(part, element));
 
     /// <summary>Records the hash of the data at a path below the item; empty for no data.</summary>
     public void SetHash(string path, ReadOnlySpan<byte> hash) => _hashes[path] = Convert.ToHexString(hash);
@@ -166,4 +166,7 @@ internal sealed class ResourceContent
 
         return selected;
     }
+
+    private static string KeyOf(PartProfile part, JsonObject element) =>
+        string.Join('\0', part.Fields.Select(name => JsonTree.TextOf(element[name] ?? JsonTree.At(element, name.Split('.')))));
 }

@@ -77,6 +77,7 @@ public sealed class CallRefusalTests : RecordedSites
             new("cheops.verdicts", Entry, "POST /look", [.. Key("kube", Maps, "none"), .. Bytes(Id(7))]),
             new("cheops.verdicts", Entry, "POST /judge", key),
             new("cheops.verdicts", Entry, "POST /cause", key),
+            new("cheops.verdicts", Entry, "POST /copy", key),
             new("cheops.verdicts", Entry, "POST /values", [.. key, .. Texts("/data/of")]),
             new("cheops.repairs", Entry, "POST /list", [.. Text("Site1"), .. Text("other"), .. both, .. Long(0)]),
             new("cheops.repairs", Entry, "POST /mend", [.. key, .. Text("Site1"), 0]),

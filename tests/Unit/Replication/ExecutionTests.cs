@@ -132,6 +132,32 @@ public sealed class ExecutionTests : IDisposable
         Assert.Equal(sent == 0, outcome.Result.Status == ServiceResult.NoReplica);
     }
 
+    [Theory]
+    [InlineData("Site1", 409)]
+    [InlineData("Site2", 404)]
+    public async Task A_client_gets_no_404_from_the_only_site_that_may_have_executed_a_given_up_deletion(string doubted, int status)
+    {
+        var change = Create(decides: true, mayBeExecuted: false).Operation with
+        {
+            Kind = OperationKind.Update,
+            Replicant = new ReplicantKey("shop", "/v1/names", "a"),
+            Resource = "names",
+            Method = "PATCH",
+            Target = "/v1/names/a",
+        };
+        var deletion = new OperationView(change with { Kind = OperationKind.Delete }, 1, doubted, ExecutionBench.Sites)
+        {
+            Decision = Decision.GivenUp,
+        };
+        _shop.Status = 404;
+        _shop.ReadStatus = 403;
+
+        var outcome = await CarryOutAsync(
+            _bench.TaskOf(change, decides: true, mayBeExecuted: false) with { GivenUp = [deletion.With(doubted, SiteStep.Failed, null)] });
+
+        Assert.Equal(status, outcome.Result.Status);
+    }
+
     private Task<ExecutionOutcome> CarryOutAsync(ExecutionJob task) => _bench.CarryOutAsync(task);
 
     private sealed class Shop : IReplicaService
@@ -148,14 +174,18 @@ public sealed class ExecutionTests : IDisposable
 
         public int Status { get; set; } = 201;
 
+        /// <summary>Null for <see cref="Status"/>.</summary>
+        public int? ReadStatus { get; set; }
+
         public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
             // A new resource is read once, to check its path.
             if (send.Method == "GET" && send.Target.Span.EndsWith("/1003"u8))
                 return Task.FromResult(new ServiceReply(ReplyKind.Responded, new(200, default, """{"id":1003}"""u8.ToArray()), ""));
             (Asked, Method, Fields) = (Asked + 1, send.Method, Encoding.ASCII.GetString(send.Headers.Span));
+            var status = send.Method == "GET" ? ReadStatus ?? Status : Status;
             return Task.FromResult(
-                new ServiceReply(ReplyKind.Responded, new BufferedResponse(Status, default, """{"id":1003}"""u8.ToArray()), ""));
+                new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, """{"id":1003}"""u8.ToArray()), ""));
         }
     }
 }

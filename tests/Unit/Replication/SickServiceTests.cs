@@ -111,24 +111,6 @@ public sealed class SickServiceTests : CommandedSites
     }
 
     [Fact]
-    public async Task A_repeated_deletion_gets_no_404_from_the_only_site_that_has_executed_the_first()
-    {
-        await StockAsync("&");
-        Sick.Instead = (method, path) => method == "GET" && path == Tea && Sick[Tea] is null ? 500 : null;
-        var id = await DoubtAsync(executes: true, "DELETE", body: "");
-
-        // Another site would decide for a service that has just failed.
-        await WithinAsync(10_000, "Site1", "POST", "/v1/products", "{'id':'milk'}");
-        await Sites.PassAsync(60_000);
-
-        var again = await WithinAsync(10_000, "Site2", "DELETE", Tea);
-
-        Assert.Equal((409, "1, none, 1"), (PairOfSites.StatusOf(again), Seen("price")));
-        Assert.Contains(id, again.Content, StringComparison.Ordinal);
-        Assert.Equal(204, PairOfSites.StatusOf(await WithinAsync(10_000, "Site1", "DELETE", Tea)));
-    }
-
-    [Fact]
     public async Task A_skipped_doubt_still_says_that_the_service_has_not_responded()
     {
         await StockAsync("&");

@@ -323,7 +323,7 @@ internal sealed class OperationDispatcher
         _waits.TryRemove(id, out _);
 
         // The outcome is kept until all sites are done, which may take days. The response is not.
-        _outcomes[id] = outcome = outcome with { Response = null, After = null };
+        _outcomes[id] = outcome = outcome with { Response = null, Observed = null };
         if (run.State.Kind == OperationKind.Create) Created?.Invoke(run.State);
         return outcome;
     }

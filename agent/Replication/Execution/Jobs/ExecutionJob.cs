@@ -31,6 +31,9 @@ internal sealed record ExecutionJob(
     /// <summary>Whether the protocol finds the request's effect by a read and never repeats it, so that it needs no note.</summary>
     public bool IsVerifiedByRead { get; init; }
 
+    /// <summary>Whether the protocol records what the request has changed, so that this is observed also at a site that is alone.</summary>
+    public bool RecordsChange { get; init; }
+
     /// <summary>A replicant above a create's path of which this site has no replica; null for none.</summary>
     public ReplicantKey? LackingParent { get; init; }
 

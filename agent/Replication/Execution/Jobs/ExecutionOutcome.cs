@@ -1,5 +1,4 @@
 using Cheops.Agent.Interception;
-using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
@@ -40,8 +39,8 @@ internal sealed record ExecutionOutcome(OutcomeKind Kind, ServiceResult Result, 
     /// <summary>For a create: whether the site had the resource before.</summary>
     public bool IsAdopted { get; init; }
 
-    /// <summary>The replica as it was read after the operation; null when it was not.</summary>
-    public ContentRead? After { get; init; }
+    /// <summary>What a create or a change has done to the replica; null when that was not observed.</summary>
+    public ObservedWrite? Observed { get; init; }
 
     /// <summary>The outcome as a deciding site's decision; null when it is in doubt.</summary>
     public Decision? Decision => Kind switch

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;
 
@@ -12,11 +14,21 @@ namespace Cheops.Agent.Replication.Merging.Records;
 /// A site that holds values which an action did not know reads them afterwards, and adds those that the action has overwritten. Each site's
 /// progress names those fields, so they outlive a lost disk. A site yields when it has left out an action, or a reassertion has overwritten
 /// one: it loses the comparison.
-/// Only JSON fields other than timestamps are compared. So two PROPPATCH requests for one property leave the sites different, without a
-/// conflict. Actions on a list that has no <c>parts</c> in the profile end as conflicts if their order matters.
+/// Only JSON fields other than timestamps are compared. Two actions that change none, such as PROPPATCH requests, end as a conflict.
+/// Actions on a list that has no <c>parts</c> in the profile end as conflicts if their order matters.
 /// </remarks>
 internal static class ActionOrder
 {
+    /// <summary>The reason of a conflict between actions that cannot be compared. Records store it.</summary>
+    public const string Unverifiable = "the sites have executed it and another action in different orders, and no read shows their results";
+
+    /// <summary>Whether a site has executed an action and a concurrent one, and neither has changed a field.</summary>
+    /// <remarks>Each ran first at its own site. Equal requests have no order. An open conflict stands for later ones.</remarks>
+    public static bool IsUnverifiable(MergeRecord record, SiteProgress own, Change action) => IsUnseen(action)
+        && !record.Remarks.Any(static remark => remark is ConflictNote { Reason: Unverifiable })
+        && record.Changes.Any(other => IsUnseen(other) && other.Dot != action.Dot && own.Holds(other)
+            && !action.Basis.Covers(other.Dot) && !other.Basis.Covers(action.Dot) && !AreEqual(action.Request!, other.Request!));
+
     /// <summary>The step of a site that has nothing else to do; null for none.</summary>
     public static NextStep? NextStep(MergeRecord record, string site, ImmutableArray<string> sites)
     {
@@ -84,6 +96,12 @@ internal static class ActionOrder
             edit.Record.Changes.FirstOrDefault(change => change.Stamp == progress.LastStep)?.Author
             ?? new Author("", progress.Site, reassertion.Author.AtUnixMs);
     }
+
+    private static bool IsUnseen(Change change) =>
+        change is { Kind: ChangeKind.Action, Touched.IsEmpty: true, Request: { } request } && !request.IsRepair();
+
+    private static bool AreEqual(Operation one, Operation other) => one.Method == other.Method && one.Target == other.Target
+        && one.Body.Span.SequenceEqual(other.Body.Span) && one.BodyHash.Span.SequenceEqual(other.BodyHash.Span);
 
     private static List<SiteProgress> Ready(MergeRecord record, ImmutableArray<string> sites) =>
     [

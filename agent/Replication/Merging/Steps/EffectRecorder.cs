@@ -220,10 +220,10 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         }
 
         var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
-        var created = parts.Documents.DocumentIn(outcome.Response, form, null);
-        if (created is null && outcome.Result.LocalId.Length > 0 && (form.Sent is not null || request.BodyHash.IsEmpty))
+        Document? created = null;
+        if (outcome.Result.LocalId.Length > 0 && (form.Sent is not null || request.BodyHash.IsEmpty || form.Shape.Traits.EchoesWrites))
         {
-            var read = parts.Documents.Reuse(replicant, outcome.After) ?? await parts.Documents.ReadAsync(replicant, request);
+            var read = parts.Documents.After(replicant, outcome.Observed) ?? await parts.Documents.ReadAsync(replicant, request);
             created = read.Document ?? (read.IsTransient || read.IsGone ? form.Sent : null);
         }
 

@@ -188,22 +188,22 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
 
         // Anybody can send a body, so it is made into fields only once the service has accepted it.
         var form = await recorder.FormOfAsync(slot, request);
-        var (after, isGone) = (before is null ? null : parts.Documents.DocumentIn(outcome.Response, form, before), false);
-        if (before is not null && after is null && _store.ReplicantOf(slot) is { } replicant && replicant.LocalIds.ContainsKey(_site))
+        ReplicaRead? after = null;
+        if (before is not null && _store.ReplicantOf(slot) is { } replicant && replicant.LocalIds.ContainsKey(_site))
         {
-            var read = parts.Documents.Reuse(replicant, outcome.After) ?? await parts.Documents.ReadAnyhowAsync(replicant, request);
-            if (read.IsTransient && form.EditsItem)
+            after = parts.Documents.After(replicant, outcome.Observed) ?? await parts.Documents.ReadAnyhowAsync(replicant, request);
+            if (after.IsTransient && form.EditsItem)
             {
                 _store.SaveUnderWay(slot, slot.Intent! with { Status = outcome.Result.Status }, slot.Begun);
                 await SyncAsync(slot, isSent: true);
                 return outcome;
             }
-
-            (after, isGone) = (read.Document, read.IsGone);
         }
 
-        var effect = form.Request.Kind == OperationKind.Update ? recorder.EffectOf(slot, form, before, after, outcome.Result.Status) : null;
-        await recorder.RecordAsync(slot, request, form, outcome, effect, isGone);
+        var effect = form.Request.Kind == OperationKind.Update
+            ? recorder.EffectOf(slot, form, before, after?.Document, outcome.Result.Status)
+            : null;
+        await recorder.RecordAsync(slot, request, form, outcome, effect, after is { IsGone: true });
         if (request.Kind != OperationKind.Update || effect is { IsVisible: false } or { IsAction: true })
             await SyncAsync(slot, isSent: true);
         return outcome;
@@ -224,6 +224,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
         return new(parts, slot, new ExecutionJob(_store.Id, request, new(request, 0, _site, _store.Sites), replicant, true, mayBeExecuted)
         {
             IsVerifiedByRead = isVerifiedByRead,
+            RecordsChange = true,
             Before = before,
             MayUseSiteCredential = request.IsSiteOperation,
             IsForgotten = mayBeExecuted && !_store.Read(() => _store.HasHeardAll),

@@ -216,6 +216,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         {
             edit.Mark(attempt.IsInStep ? Deviation.None : Deviation.Reordered);
             edit.NoteTouched(overwritten);
+            NoteIfUnverifiable(edit, attempt, overwritten);
             if (IsWholeRepairByPerson(request)) edit.Progress = SkippedValues.AfterRepair(edit.Progress, change);
         });
 
@@ -226,6 +227,12 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             // A refusal that no other change explains must not undo the action where it has run.
             edit.Mark(Deviation.Reordered | (attempt.IsConcurrent ? deviation : Deviation.Yields));
         });
+    }
+
+    private static void NoteIfUnverifiable(RecordEdit edit, ChangeAttempt action, List<string> overwritten)
+    {
+        if (action.IsConcurrent && overwritten.Count == 0 && ActionOrder.IsUnverifiable(edit.Record, edit.Progress, action.Change))
+            edit.Add(StepParts.ActionNote(action.Request!, action.Change.Author, ActionOrder.Unverifiable));
     }
 
     // A repair of some fields undoes only what has changed those, or has replaced what they are in.

@@ -13,6 +13,8 @@ public sealed class UnwrittenFieldTests : SimulatedChain
         await RolledOutAsync();
         At(Shop).Things[Tea]["price"] = 99;
         Assert.Contains($"{Tea} differs in price. No write", (await CheckAsync()).Finding, StringComparison.Ordinal);
+        var repaired = Assert.Single(await Sites.WithTimeAsync(Sites[Shop].Replication!.Fleets.Commands.RepairHereAsync("")));
+        Assert.Contains($"{Tea} differs in price. No write", repaired.Here!.Detail, StringComparison.Ordinal);
 
         await WriteAsync(200, "PATCH", Tea, "{'price':0}");
         await RolledOutAsync();

@@ -189,6 +189,34 @@ public sealed class ContentTests : CheckedShops
     }
 
     [Fact]
+    public async Task A_stored_JSON_file_whose_bytes_end_equal_is_repaired_in_full()
+    {
+        const string File = """{"price":7,"note":"green"}""";
+        ServeTexts("application/json");
+        await PutAsync("&", "application/json", File);
+        _texts["Site2"] = File.Replace('7', '9');
+        Assert.Contains("\"repaired\",", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+        Assert.Equal(File, _texts["Site2"]);
+    }
+
+    [Theory]
+    [InlineData("&", "updated_at", "2026-01-01T00:00:00Z", "2020-01-01T00:00:00Z")]
+    [InlineData("&~", "etag", "abc", "def")]
+    [InlineData("&", "link", "https://a.example/tea", "https://b.example/tea")]
+    public async Task A_time_or_a_link_in_a_stored_JSON_file_is_watched(string by, string name, string written, string changed)
+    {
+        var file = $$"""{"price": 7, "{{name}}": "{{written}}"}""";
+        ServeTexts("application/json");
+        await PutAsync(by, "application/json", file);
+        _texts["Site2"] = file.Replace(written, changed, StringComparison.Ordinal);
+        Assert.Contains($"is wrong at Site2 in {name}", (await CommandAsync("check")).Told, StringComparison.Ordinal);
+
+        await PutAsync(by, "application/json", file.Replace('7', '8'), isWarned: true);
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+    }
+
+    [Fact]
     public async Task A_repair_ends_an_empty_selector_that_was_added()
     {
         await SendAsync("PUT", Tea, "{'from':[{'podSelector':{'a':'b'}}]}", "Scope: Site1 & Site2 & Site3\r\n");
@@ -226,6 +254,10 @@ public sealed class ContentTests : CheckedShops
         _texts["Site2"] = "";
         Assert.Contains("without the headers", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
         Assert.Equal("small", _texts["Site2"]);
+
+        Assert.Contains("without the headers", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+        await PutAsync("&", $"text/plain\r\n{header}", "small");
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
     }
 
     private void Rewrite(JsonObject zone, string site)
@@ -236,11 +268,11 @@ public sealed class ContentTests : CheckedShops
         zone["sets"] = new JsonArray(written, Parse($"{{'name':'www','hosts':[{{'at':'serial {_versions[site]++}'}}]}}"));
     }
 
-    private async Task PutAsync(string by, string type, string text)
+    private async Task PutAsync(string by, string type, string text, bool isWarned = false)
     {
         var headers = $"Scope: Site1 {by} Site2 {by} Site3\r\nContent-Type: {type}\r\n";
         var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "PUT", Tea, headers, text));
-        Assert.Equal((201, ""), (PairOfSites.StatusOf(response), response.Warnings));
+        Assert.Equal((201, ""), (PairOfSites.StatusOf(response), isWarned ? "" : response.Warnings));
         await Sites.PassAsync(2_000);
     }
 

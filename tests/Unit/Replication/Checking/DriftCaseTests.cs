@@ -1,25 +1,49 @@
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Settings;
+using Cheops.Proto.Scopes;
 using Cheops.Tests.Unit.Collaboration;
+using Cheops.Tests.Unit.Replication.Guards;
 
 namespace Cheops.Tests.Unit.Replication.Checking;
 
-/// <summary>The same drift is found at the same site, and ends in the same way, under every operator of a group.</summary>
-public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items", "item": "/items/{id}" }""")
+/// <summary>The same drift is found at the same site, and ends in the same way, under every operator.</summary>
+public sealed class DriftCaseTests : CheckedShops
 {
+    private const string Fleet = "fleet";
+
     private const int RepairMs = RoundMs + ReconcileRules.RepairPauseMs;
 
     /// <summary>Long enough for a checkpoint of the table.</summary>
     private const int DurableMs = 10_000;
 
-    public static TheoryData<string> Operators { get; } = ["&", "&&", "&~"];
+    private static readonly string[] All = ["&", "&&", "&~", "%", Fleet];
 
-    public static TheoryData<string, string> OperatorsAndSites { get; } = With("Site1", "Site3");
+    // A fleet takes no action, and each of its editions repairs the followers.
+    private static readonly string[] OfGroups = All[..^1];
 
-    public static TheoryData<string, string> OperatorsAndChanges { get; } = With("patches", "sales");
+    private string _scope = "";
 
-    public static TheoryData<string, string> OperatorsAndFieldCounts { get; } = With("40", "68");
+    public DriftCaseTests()
+        : base("""{ "collection": "/items", "id": "name", "idChosenBy": "client", "divisible": "count" }""")
+    {
+        foreach (var name in Names) Sites[name].Fleets = new InvitedSite(name, Names).Surroundings(Sites.Time);
+    }
+
+    public static TheoryData<string> Operators { get; } = [.. All];
+
+    public static TheoryData<string> GroupOperators { get; } = [.. OfGroups];
+
+    public static TheoryData<string, string> OperatorsAndSites { get; } = With(All, "Site1", "Site3");
+
+    public static TheoryData<string, string> GroupOperatorsAndSites { get; } = With(OfGroups, "Site1", "Site3");
+
+    public static TheoryData<string, string> OperatorsAndChanges { get; } = With(OfGroups, "patches", "sales");
+
+    public static TheoryData<string, string> OperatorsAndFieldCounts { get; } = With(OfGroups, "40", "68");
+
+    [Fact]
+    public void Each_operator_has_its_cases() => Assert.Equal(Enum.GetValues<ReplicationOperator>().Length, All.Length);
 
     [Theory]
     [MemberData(nameof(OperatorsAndSites))]
@@ -40,7 +64,7 @@ public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items",
     }
 
     [Theory]
-    [MemberData(nameof(Operators))]
+    [MemberData(nameof(GroupOperators))]
     public async Task A_field_that_was_set_by_its_own_path_is_watched(string by)
     {
         await StockAsync(by);
@@ -67,7 +91,7 @@ public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items",
     }
 
     [Theory]
-    [MemberData(nameof(OperatorsAndSites))]
+    [MemberData(nameof(GroupOperatorsAndSites))]
     public async Task The_wrong_site_is_known_after_a_power_cut(string by, string site)
     {
         await StockAsync(by);
@@ -95,13 +119,23 @@ public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items",
     {
         foreach (var name in Names) Sites[name].Drift = DriftMode.Repair;
         await StockAsync(by);
-        await SendAsync("PATCH", Tea, "{'price':8}");
+        await SendAsync("PATCH", Tea, "{'price':8}", _scope);
         At("Site1").Items["tea"]["price"] = 7;
         At("Site2").Items["tea"]["price"] = 7;
         await CutPowerAsync();
         await Sites.PassAsync(2 * RepairMs);
         Assert.Equal(8, (int)At("Site3").Items["tea"]["price"]!);
         Assert.True(Prices() == "8 8 8" || FindingsAt("Site3").Length > 0, $"the prices are {Prices()} in silence");
+    }
+
+    [Fact]
+    public async Task A_client_is_warned_when_its_write_takes_the_drift_of_a_fleets_author_along()
+    {
+        await StockAsync(Fleet);
+        Assert.DoesNotContain("also gets", (await SendAsync("PATCH", Tea, "{'stock':6}", _scope)).Warnings, StringComparison.Ordinal);
+        At("Site1").Items["tea"]["price"] = 666;
+        var response = await SendAsync("PATCH", Tea, "{'stock':5}", _scope);
+        Assert.Contains("also gets a change of price, which was made at Site1 before", response.Warnings, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -177,10 +211,10 @@ public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items",
         Assert.Equal(1, (int)At("Site2").Items["tea"]["stock"]!);
     }
 
-    private static TheoryData<string, string> With(params string[] values)
+    private static TheoryData<string, string> With(string[] operators, params string[] values)
     {
         var rows = new TheoryData<string, string>();
-        foreach (var by in (string[])["&", "&&", "&~"]) Array.ForEach(values, value => rows.Add(by, value));
+        foreach (var by in operators) Array.ForEach(values, value => rows.Add(by, value));
         return rows;
     }
 
@@ -188,7 +222,18 @@ public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items",
 
     private async Task StockAsync(string by)
     {
-        AssertStatus(201, await SendAsync("PUT", Tea, "{'price':7,'stock':1000}", $"Scope: Site1 {by} Site2 {by} Site3\r\n"));
+        if (by == Fleet)
+        {
+            _scope = "Scope: fleet(till, kind=shop)\r\n";
+            Sites["Site1"].Fleets!.Labels.Sign(Names[1..].ToDictionary(site => site, _ => Labels.Parse("kind=shop")!));
+        }
+
+        var scope = by == Fleet ? _scope : $"Scope: Site1 {by} Site2 {by} Site3\r\n";
+
+        // Only a POST is divided.
+        AtAll(static shop => shop.TakesPosts = true);
+        var (method, path) = by == "%" ? ("POST", "/items") : ("PUT", Tea);
+        AssertStatus(201, await SendAsync(method, path, "{'name':'tea','price':7,'stock':1000,'count':3}", scope));
         await Sites.PassAsync(DurableMs);
     }
 
@@ -209,11 +254,19 @@ public sealed class DriftCaseTests() : CheckedShops("""{ "collection": "/items",
     private async Task AssertRepairedAsync(string site, string field, string prices)
     {
         await Sites.PassAsync(RoundMs);
-        AssertFindings($"{site} wrong {Tea} {field}".TrimEnd());
+        if (_scope.Length == 0) AssertFindings($"{site} wrong {Tea} {field}".TrimEnd());
+        else Assert.Equal([$"{site} {Tea} {(field.Length > 0 ? $"differs in {field}" : "is missing")}"], FleetFindings());
 
         Sites[site].Drift = DriftMode.Repair;
         await Sites.PassAsync(RepairMs);
         Assert.Equal(prices, Prices());
         AssertFindings("");
+        Assert.Empty(FleetFindings());
     }
+
+    private IEnumerable<string> FleetFindings() =>
+        from site in Names
+        from fleet in Sites[site].Replication!.Fleets.Site.All
+        from finding in fleet.Follower.Drift.Findings
+        select $"{site} {finding}";
 }

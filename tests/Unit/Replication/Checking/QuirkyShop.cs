@@ -19,6 +19,9 @@ internal sealed class QuirkyShop(string site)
     /// <summary>Whether the response to a create has a key of the service's own making.</summary>
     public bool MakesKeys { get; set; }
 
+    /// <summary>Whether a POST to the collection creates the item that it names.</summary>
+    public bool TakesPosts { get; set; }
+
     /// <summary>The header without which it responds with 401; empty for none.</summary>
     public string Demands { get; set; } = "";
 
@@ -40,6 +43,8 @@ internal sealed class QuirkyShop(string site)
     {
         if (Demands.Length > 0 && asked.Field(Demands) is null) return PairOfSites.Answer(401, "{}");
         var (method, path) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?')[0]);
+        if (TakesPosts && (method, path) is ("POST", "/items") && JsonNode.Parse(asked.Content) is JsonObject made)
+            return PairOfSites.Answer(201, (Items[(string)made["name"]!] = made).ToJsonString());
         if (path.Split('/') is ["", "items", var of, var below] && Items.GetValueOrDefault(of) is { } parent)
             return RespondBelow(parent, below, method, asked.Content);
 

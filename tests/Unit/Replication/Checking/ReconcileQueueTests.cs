@@ -29,6 +29,21 @@ public sealed class ReconcileQueueTests
         Assert.Equal(ReconcileStep.Compare, Assert.Single(_queue.TakeDue()).Step);
     }
 
+    [Fact]
+    public void A_verification_runs_beside_the_repair_that_waits_for_it()
+    {
+        _queue.Sync(ReconcileStep.Repair, [Tea]);
+        Assert.Single(_queue.TakeDue());
+        _queue.Sync(ReconcileStep.VerifyLapsed, [Tea]);
+        _queue.Add(ReconcileStep.Observe, Tea, 0);
+
+        var verification = Assert.Single(_queue.TakeDue());
+        _queue.End(verification, WorkResult.Done, givesUp: false);
+
+        Assert.Equal(ReconcileStep.VerifyLapsed, verification.Step);
+        Assert.Empty(_queue.TakeDue());
+    }
+
     [Theory]
     [InlineData(0, 5)]
     [InlineData(ReconcileRules.PutOffMaxMs, 14)]

@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication.Checking;
 
@@ -60,6 +61,21 @@ public sealed class SiteRepairTests : CheckedShops
         Assert.Equal("7 7 7", Prices());
         await Sites.PassAsync(RoundMs);
         AssertFindings("");
+    }
+
+    [Fact]
+    public async Task A_replica_that_waits_holds_up_no_other()
+    {
+        await CreateAsync();
+        await CreateAsync(path: "/items/milk");
+        At("Site2").Items.Clear();
+        Sites["Site2"].Services["shop"] = asked => asked.FirstLine.StartsWith($"PUT {Tea} ", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(SimulatedSites.Answer(429, ""))
+            : At("Site2").RespondAsync(asked);
+
+        var told = Parse((await CommandAsync("mend", "site=Site2")).Told);
+
+        Assert.Equal(("7 - 7", "7 7 7", 1, 1), (Prices(), Prices("milk"), (int)told["repaired"]!, (int)told["left"]!));
     }
 
     [Fact]

@@ -9,17 +9,17 @@ public sealed class ReplicaStatesTests
     {
         var states = ReplicaStates.Parse("Site1=applied; Site10=pending(3); Site2=missing; Site3=not-allowed");
         Assert.Equal(["Site1", "Site10", "Site2", "Site3"], states.Sites.ToArray());
-        Assert.Equal(["Site10"], states.Sites.Where(site => states.Is(site, ReplicaState.Pending | ReplicaState.Behind)));
-        Assert.Equal(["Site2"], states.Sites.Where(site => states.Is(site, ReplicaState.Missing)));
+        Assert.Equal(["Site10"], states.Sites.Where(site => states.Is(site, ReportedState.Pending | ReportedState.Behind)));
+        Assert.Equal(["Site2"], states.Sites.Where(site => states.Is(site, ReportedState.Missing)));
     }
 
     [Fact]
     public void What_several_agents_report_all_holds()
     {
         var states = ReplicaStates.Parse("Site1=applied; Site2=behind").With(ReplicaStates.Parse("; Site2=failed; Site1=removed"));
-        Assert.True(states.Is("Site2", ReplicaState.Behind) && states.Is("Site2", ReplicaState.Failed));
-        Assert.True(states.Is("Site1", ReplicaState.Removed));
-        Assert.False(states.Is("Site1", ReplicaState.Failed));
+        Assert.True(states.Is("Site2", ReportedState.Behind) && states.Is("Site2", ReportedState.Failed));
+        Assert.True(states.Is("Site1", ReportedState.Removed));
+        Assert.False(states.Is("Site1", ReportedState.Failed));
     }
 
     [Fact]

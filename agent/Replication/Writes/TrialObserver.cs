@@ -28,7 +28,7 @@ namespace Cheops.Agent.Replication.Writes;
 /// <remarks>
 /// Only the item's own read is compared, with the parts that the profile describes. The deletion of a collection is not compared.
 /// </remarks>
-internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observation seen)
+internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observation seen)
 {
     /// <summary>How long the other sites may take to execute an observed write.</summary>
     private const int ExecutionWaitMs = 5_000;

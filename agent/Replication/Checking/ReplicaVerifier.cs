@@ -17,62 +17,52 @@ using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Reconciliation;
+namespace Cheops.Agent.Replication.Checking;
 
-/// <summary>Looks at each of this site's <see cref="UnverifiedReplicas"/>, and tells its group when it is missing or behind.</summary>
+/// <summary>Verifies each of this site's <see cref="UnverifiedReplicas"/>, and tells its group when it is missing or behind.</summary>
 /// <remarks>
 /// Nothing is executed again: the service may have kept what its agent has lost. A replica that is known to have lapsed is behind unless a
 /// comparison shows it equal. Any other one is left alone unless two comparisons show it missing or different.
 /// <see cref="Lapses"/> reads the kind of a lapse from its reason, as released agents have worded it.
 /// </remarks>
-internal sealed class ReplicaVerifier
+internal sealed class ReplicaVerifier(CheckingParts parts)
 {
-    private readonly ReplicationContext _context;
-    private readonly GroupRegistry _groups;
-    private readonly ResourceIndex _index;
-    private readonly LocalInstance _instance;
-    private readonly ReplicaProbe _probe;
-    private readonly Func<ReplicantRecord, Task> _restoreShare;
-    private readonly WorkQueue<ReplicantKey> _lapsed;
-    private readonly WorkQueue<ReplicantKey> _others;
-    private readonly WorkQueue<UnverifiedReplica> _shares;
+    private readonly ReplicationContext _context = parts.Context;
+    private readonly GroupRegistry _groups = parts.Groups;
+    private readonly ResourceIndex _index = parts.Index;
+    private readonly LocalInstance _instance = parts.Instance;
+    private readonly ReplicaProbe _probe = parts.Probe;
     private readonly ConcurrentDictionary<ReplicantKey, bool> _foundWrong = new();
-    private int _added;
 
-    /// <summary>Makes the verifier. <paramref name="restoreShare"/> has all sites execute their shares of a divided replicant.</summary>
-    public ReplicaVerifier(
-        ReplicationContext context,
-        GroupRegistry groups,
-        ResourceIndex index,
-        LocalInstance instance,
-        ReplicaProbe probe,
-        Func<ReplicantRecord, Task> restoreShare)
+    // The verified replicas whose share is still to be restored.
+    private readonly ConcurrentDictionary<ReplicantKey, UnverifiedReplica> _lackingShare = new();
+
+    private sealed class Standing(ReconcileStep step, Func<IEnumerable<ReplicantKey>> wanted, Func<ReplicantKey, Task<WorkResult>> run)
+        : IStandingStep
     {
-        (_context, _groups, _index, _instance, _probe, _restoreShare) = (context, groups, index, instance, probe, restoreShare);
+        public ReconcileStep Step => step;
 
-        // Operations wait for the replicas that have lapsed, so those do not queue behind the others.
-        (_lapsed, _others) = (context.NewQueue<ReplicantKey>(VerifyAsync), context.NewQueue<ReplicantKey>(VerifyAsync));
+        public IEnumerable<ReplicantKey> Wanted(List<ReplicantKey> queued) => wanted();
 
-        // Restoring a share waits for other sites, so no look queues behind that.
-        _shares = context.NewQueue<UnverifiedReplica>(RestoreShareAsync);
+        public Task<WorkResult> RunAsync(ReplicantKey key) => run(key);
     }
+
+    public IStandingStep[] Steps =>
+    [
+        new Standing(ReconcileStep.VerifyLapsed, () => Due(haveLapsed: true), VerifyAsync),
+        new Standing(ReconcileStep.VerifyRestored, () => Due(haveLapsed: false), VerifyAsync),
+        new Standing(ReconcileStep.RestoreShare, () => _lackingShare.IsEmpty ? [] : KeysOf(LacksShare), RestoreShareAsync),
+    ];
 
     private string Site => _context.Site;
 
-    public void Tick()
-    {
-        if (_index.Unverified.Added is var added && added != _added)
-        {
-            _added = added;
-            var all = _index.Unverified.All();
-            _others.Sync(all.Where(static replica => !replica.HasLapsed).Select(static replica => replica.Key));
-            foreach (var replica in all.Where(static replica => replica.HasLapsed)) _lapsed.Add(replica.Key);
-        }
+    private IEnumerable<ReplicantKey> Due(bool haveLapsed) => KeysOf(replica => replica.HasLapsed == haveLapsed && !LacksShare(replica));
 
-        _lapsed.Tick();
-        _others.Tick();
-        _shares.Tick();
-    }
+    private IEnumerable<ReplicantKey> KeysOf(Func<UnverifiedReplica, bool> isWanted) =>
+        _index.Unverified.All().Where(isWanted).Select(static replica => replica.Key);
+
+    // A further suspicion makes it another replica, which is verified again.
+    private bool LacksShare(UnverifiedReplica replica) => ReferenceEquals(_lackingShare.GetValueOrDefault(replica.Key), replica);
 
     private async Task<WorkResult> VerifyAsync(ReplicantKey key)
     {
@@ -88,17 +78,17 @@ internal sealed class ReplicaVerifier
         // A replica in another group came after the release.
         if (replica.Suspicion.HasFlag(Suspicion.Released) && replica.Group != group.Id) return Forget(replica);
 
-        return await LookAtAsync(group, replica, record);
+        return await VerifyInAsync(group, replica, record);
     }
 
-    // Null while the look has to wait.
+    // Null while the verification has to wait.
     private ISiteGroup? GroupToTell(UnverifiedReplica known)
     {
         var key = known.Key;
         if (_groups.Find(_index.Find(key)?.Group ?? known.Group) is not { IsReady: true } group || !group.RemainingSites.Contains(Site))
             return null;
 
-        // The next group is the one to tell. Only operations that wait here need a look before the move has ended.
+        // The next group is the one to tell. Only operations that wait here need a verification before the move has ended.
         if (IsLeaving(group, _index.Find(key)) && _index.Unverified.ObservedAsync(key).IsCompleted) return null;
 
         // Nothing can be compared or recorded while the sites do not allow each other.
@@ -107,7 +97,7 @@ internal sealed class ReplicaVerifier
         return group;
     }
 
-    private async Task<WorkResult> LookAtAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord? record)
+    private async Task<WorkResult> VerifyInAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord? record)
     {
         var isUntold = record is not null && !record.LocalIds.ContainsKey(Site) && replica.Suspicion.HasFlag(Suspicion.Untold);
         if (isUntold) _index.Unverified.NoteObserved(replica);
@@ -122,26 +112,31 @@ internal sealed class ReplicaVerifier
             if (!await TryReportAsync(group, replica, found)) return WorkResult.Retry;
         }
 
-        // The opening may have been made before the report, so the replica is looked at again in the next group.
+        // The opening may have been made before the report, so the replica is verified again in the next group.
         _index.Unverified.NoteObserved(replica);
         if (IsLeaving(group, record)) return WorkResult.Poll;
 
         // The comparison leaves shares out. The operation that restores this site's share must not wait for this verification.
         _foundWrong.TryRemove(replica.Key, out _);
         if (!replica.HasLapsed || found?.Status == ServiceResult.NoReplica || record is not { Shares.Length: > 0 }) return Forget(replica);
-        _shares.Add(replica);
+        _lackingShare[replica.Key] = replica;
         return WorkResult.Done;
     }
 
-    private async Task<WorkResult> RestoreShareAsync(UnverifiedReplica replica)
+    private async Task<WorkResult> RestoreShareAsync(ReplicantKey key)
     {
-        if (_index.Unverified.Find(replica.Key) is null) return WorkResult.Done;
-        if (_index.Find(replica.Key) is { } record) await _restoreShare(record);
-        if (!_index.Unverified.Remove(replica)) _lapsed.Add(replica.Key);
+        if (!_lackingShare.TryGetValue(key, out var replica)) return WorkResult.Done;
+        if (_index.Find(key) is { } record) await parts.RestoreShare(record);
+        _index.Unverified.Remove(replica);
+        _lackingShare.TryRemove(KeyValuePair.Create(key, replica));
         return WorkResult.Done;
     }
 
-    private WorkResult Forget(UnverifiedReplica replica) => _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
+    private WorkResult Forget(UnverifiedReplica replica)
+    {
+        _lackingShare.TryRemove(replica.Key, out _);
+        return _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
+    }
 
     private async Task<ServiceResult?> FindFaultAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord? record, bool isUntold)
     {
