@@ -20,6 +20,7 @@ internal sealed class SiteChecking
         _parts = parts;
         var context = _context = parts.Context;
         context.Events.Subscribe<FindingMade>(new FindingLog(context).Log);
+        context.Events.Subscribe<ReplicaLeftOver>(new LeftoverReplicas(context, parts.Index, parts.Instance).Note);
         LeftOut = new(context, parts.Groups, parts.Index);
         Reports = new(context, parts.Groups, parts.Index.Notes, LeftOut);
         GivenUp = new(context, parts.Groups, parts.Index, parts.Comparison);

@@ -158,7 +158,8 @@ internal sealed class MergeGroup : ISiteGroup
         var seen = VersionVector.Empty;
         Store.Transact(() =>
         {
-            if (new RevivedReplicas(_parts).Watch(() => transfer.ApplyTo(Store))) _parts.Context.Events.Publish(new RecordsAreLost(Sites));
+            if (new RevivedReplicas(_parts, Roster.IsAway).Watch(() => transfer.ApplyTo(Store)))
+                _parts.Context.Events.Publish(new RecordsAreLost(Sites));
             PeerOf(site)!.Heard(transfer.Seen);
             seen = Store.Seen;
         });

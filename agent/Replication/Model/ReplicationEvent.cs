@@ -20,6 +20,9 @@ internal sealed record ReplicaDeleted(ReplicantRecord Replicant, Operation? Requ
 /// <summary>This site's replica goes with a deleted container. <paramref name="Deletion"/> is null when it is not in memory.</summary>
 internal sealed record ReplicaTakenAlong(ReplicantRecord Replicant, ReplicantKey Container, Operation? Deletion) : ReplicationEvent;
 
+/// <summary>A replicant has ended without a deletion at this site, which was removed from the group, or else was restored.</summary>
+internal sealed record ReplicaLeftOver(ReplicantRecord Replicant, bool WasRemoved) : ReplicationEvent;
+
 /// <summary>This site's terminating replica is gone, or has gone with its container.</summary>
 internal sealed record ReplicaGone(ReplicantRecord Replicant) : ReplicationEvent;
 

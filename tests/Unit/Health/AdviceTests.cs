@@ -212,6 +212,36 @@ public sealed class AdviceTests
         await RecoverAsync(sites, at, SiteEvent.Removed, "Site3");
     }
 
+    [Theory]
+    [InlineData("&", true)]
+    [InlineData("&&", true)]
+    [InlineData("&~", true)]
+    [InlineData("&", false)]
+    public async Task A_site_that_is_back_names_the_deleted_resources_that_it_still_has(string by, bool isRemoved)
+    {
+        await using var shops = await RestorableShops.StartAsync();
+        var sites = new AdvisedSites(shops);
+        await sites.StockAsync(by);
+        var data = isRemoved ? await shops.StopAsync("Site3") : null;
+        if (!isRemoved) sites.Restrict("Site3", "Site1", "Site2");
+        await sites.PassAsync(10);
+        if (isRemoved) await sites.FollowAsync("Site1", "cheops sites remove Site3");
+        await shops.ChangeAsync("DELETE", X);
+        await shops.ChangeAsync("DELETE", "/v1/names/m1");
+        shops["Site3"].Held = shops["Site3"].Held.Remove("/v1/names/m1");
+        await sites.PassAsync(10);
+
+        if (isRemoved) await shops.StartAsync("Site3", data);
+        else sites.Restrict(null, "Site1", "Site2");
+        await sites.PassAsync(10);
+        await sites.FollowAsync("Site1", AlertRules.RepairOf("Site3"));
+        await sites.UntilAsync("Site3", "CheopsIncident");
+
+        var incident = Assert.Single(shops.Sites["Site3"].Incidents.All);
+        Assert.Contains($"while it was removed or restricted: shop {X}. ", incident.Summary, StringComparison.Ordinal);
+        Assert.Contains(X, shops["Site3"].Held.Keys);
+    }
+
     [Fact]
     public async Task A_change_that_a_removed_site_has_accepted_is_merged_by_the_repair()
     {

@@ -175,6 +175,8 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     /// <param name="request">The deletion's request; null when it is not in memory.</param>
     public void DropDeleted(OperationState deletion, bool? isTerminating, Operation? request)
     {
+        if (deletion.StepAt(parts.Site) == SiteStep.Removed && parts.Index.Find(founding.Id, deletion.Key) is { } missed)
+            NoteLeftOver(missed);
         var record = deletion.StepAt(parts.Site) is SiteStep.Skipped or SiteStep.Removed
             ? null
             : parts.Index.Find(founding.Id, deletion.Key);
@@ -182,6 +184,14 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
         if (remains) parts.Index.MarkTerminating(founding.Id, deletion.Key, record!.CreatedBy);
         else parts.Index.Remove(founding.Id, deletion.Key);
         if (record is not null) parts.Events.Publish(new ReplicaDeleted(record, request, remains));
+    }
+
+    /// <summary>Tells of a replicant that was deleted while this site was removed.</summary>
+    public void NoteLeftOver(ReplicantRecord record)
+    {
+        // The id that another machine of this name had may mean another resource here.
+        if (!record.IsTerminating && parts.Index.Unverified.Find(record.Key)?.Suspicion.HasFlag(Suspicion.Inherited) != true)
+            parts.Events.Publish(new ReplicaLeftOver(record, WasRemoved: true));
     }
 
     private IMesh Mesh => parts.Shared.Context.Mesh;

@@ -56,7 +56,7 @@ internal sealed class GroupRunner : IGroupMachine
         _undecided = new UndecidedCreates(founding.Id, parts, _state);
         Replicas = new GroupReplicas(founding, parts, _state);
         _dispatcher = new OperationDispatcher(founding, parts, _state, _member, _payloads, Replicas) { Created = OnCreated };
-        _lapses = new LapseDetector(founding, parts, _state, _dispatcher);
+        _lapses = new LapseDetector(founding, parts, _state, Replicas, _dispatcher);
         _handler = new EffectHandler(founding, parts, _state, _payloads, Replicas, _dispatcher);
         Proposer = new GroupProposer(founding, parts, _state, _member, Replicas, _dispatcher);
         _snapshots.LoadStored(replayFrom);

@@ -17,7 +17,8 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// finds the deleted resources that the site's table still has. After a snapshot of the whole disk, an operation that was in flight then
 /// may show as applied.
 /// </remarks>
-internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts parts, GuardedState group, OperationDispatcher dispatcher)
+internal sealed class LapseDetector(
+    GroupFounding founding, GroupRunnerParts parts, GuardedState group, GroupReplicas replicas, OperationDispatcher dispatcher)
 {
     private readonly string _site = parts.Site;
 
@@ -107,8 +108,9 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
     public void NoteMissingFromSnapshot(ReplicantRecord record, GroupState snapshot)
     {
         if (record.IsTerminating || record.LocalIds.GetValueOrDefault(_site) is not { } localId) return;
-        if (!snapshot.Removed.ContainsKey(_site) && snapshot.LastMarkOf(record.Key) is null or { Kind: MoveMarkKind.Opened })
-            Unverified.Add(new(record.Key, founding.Id, record.Resource, localId, Suspicion.Deleted));
+        if (snapshot.LastMarkOf(record.Key) is not (null or { Kind: MoveMarkKind.Opened })) return;
+        if (snapshot.Removed.ContainsKey(_site)) replicas.NoteLeftOver(record);
+        else Unverified.Add(new(record.Key, founding.Id, record.Resource, localId, Suspicion.Deleted));
     }
 
     // A change between the read of the original and the copy's entry is not in the copy, and finds no replica here.

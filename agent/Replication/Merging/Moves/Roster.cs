@@ -40,6 +40,9 @@ internal sealed class Roster(ReplicationContext context, RecordStore store, Immu
             ? $"{refusing} and {store.Site} disagree on the removal of a site (CHEOPS_ADMINS)"
         : null;
 
+    /// <summary>Whether this site has been removed, and is not yet brought to the merged documents.</summary>
+    public bool IsAway => store.MendedEpoch != EpochOf(store.Site);
+
     public bool IsOut(string site) => EpochOf(site) % 2 == 1;
 
     /// <summary>Removes one of the group's sites, or takes it back.</summary>
@@ -186,15 +189,22 @@ internal sealed class Roster(ReplicationContext context, RecordStore store, Immu
 
     private void MendIfBack()
     {
-        if (IsOut(store.Site) || store.MendedEpoch == EpochOf(store.Site) || Up() is not { IsEmpty: false } up) return;
+        if (IsOut(store.Site) || !IsAway || Up() is not { IsEmpty: false } up) return;
         if (!up.All(site => _told.GetValueOrDefault(site) is { } told && store.Seen.Covers(told.Seen))) return;
         foreach (var slot in store.Borrowing([.. store.Slots]))
         {
             store.Edit(slot.Key, edit =>
             {
                 // Of a replicant that was deleted meanwhile, no request may be left. Its replica is then the site's own.
-                if (edit.Record.LiveReplicaOf(store.Site) is not null) edit.Mark(Deviation.Stale | Deviation.Reordered | Deviation.Yields);
-                else if (!slot.IsWorking && edit.Replica is { Replicant.IsTerminating: false }) edit.Replica = null;
+                if (edit.Record.LiveReplicaOf(store.Site) is not null)
+                {
+                    edit.Mark(Deviation.Stale | Deviation.Reordered | Deviation.Yields);
+                }
+                else if (!slot.IsWorking && edit.Replica is { Replicant.IsTerminating: false } left)
+                {
+                    edit.Replica = null;
+                    context.Events.Publish(new ReplicaLeftOver(left.Replicant, WasRemoved: true));
+                }
             });
         }
 
