@@ -42,6 +42,7 @@ public sealed class StatusTests
         sites.Of(1).Behaviour = (call, _) => call.AnswerAsync(500, "{}");
         for (var i = 0; i < 3; i++) Assert.Equal(500, (await sites.PutAsync(1, "own", "own", "1")).Status);
         await HoldAsync(site, "CheopsServiceFailing");
+        Assert.Contains("numbers", await site.FollowAdviceAsync("CheopsServiceFailing"), StringComparison.Ordinal);
         sites.Of(1).Behaviour = null;
         Assert.Equal(200, (await sites.GetAsync(1, metaId)).Status);
         await HoldAsync(site);
@@ -53,6 +54,7 @@ public sealed class StatusTests
         Assert.True(await site.MetricAsync("cheops_member_lag_seconds", "cheops_member=\"Site3\"") > 0);
         var member = (await sites.GroupAsync(1)).GetProperty("members").GetProperty("Site3");
         Assert.Equal(1, member.GetProperty("pendingOperations").GetInt32());
+        Assert.Contains("Site3", await site.FollowAdviceAsync("CheopsSiteDown"), StringComparison.Ordinal);
         Assert.Equal(3, (await sites.Mesh[3].CheopsAsync("status")).ExitCode);
 
         await sites.Mesh[2].KillAsync();
@@ -85,6 +87,18 @@ public sealed class StatusTests
             var screen = await HoldAsync(site, "CheopsDiskLow", "CheopsCertificateExpiring", "CheopsClockSkew");
             Assert.Matches("Site2 .*3 hours ahead", screen);
             Assert.Matches("CHEOPS_TLS_CERT .*numbers .*3 days", screen);
+            Assert.Equal(["wrong-clock"], await EventsAsync(site));
+            Assert.Contains(disk, await site.FollowAdviceAsync("CheopsDiskLow"), StringComparison.Ordinal);
+
+            // The sites of a group name a full disk alike.
+            await sites.CreatedAsync(2, "thing");
+            await sites.QuietAsync();
+            var filler = Path.Combine(disk, "filler");
+            await File.WriteAllBytesAsync(filler, new byte[new DriveInfo(disk).AvailableFreeSpace - (8 << 20)]);
+            Assert.Contains(disk, await site.FollowAdviceAsync("CheopsDiskFull"), StringComparison.Ordinal);
+            Assert.Equal(["disk-full", "wrong-clock"], await EventsAsync(site));
+            await Wait.UntilAsync("Site2 hears of it", async () => (await EventsAsync(sites.Mesh[2])).Contains("disk-full"));
+            File.Delete(filler);
 
             // The agent shows the old certificate until it is reloaded.
             await IssueAsync(days: 90);
@@ -103,6 +117,11 @@ public sealed class StatusTests
             await Commands.RunAsync(["umount", "--lazy", disk]);
         }
     }
+
+    private static async Task<string[]> EventsAsync(Site site) =>
+        JsonDocument.Parse((await site.CheopsAsync("status", "-o", "json")).Output).RootElement.TryGetProperty("events", out var events)
+            ? [.. events.EnumerateArray().Select(static one => $"{one.GetProperty("name")}")]
+            : [];
 
     private static Task LogsAsync(Site site, string text) =>
         Wait.UntilAsync($"{site.Name} logs {text}", () => site.Log.Contains(text, StringComparison.Ordinal), more: () => site.Log);

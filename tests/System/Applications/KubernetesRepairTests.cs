@@ -1,3 +1,5 @@
+using Cheops.Tests.System.Harness;
+
 namespace Cheops.Tests.System.Applications;
 
 /// <summary>What a person changes past the agent is mended, also where it looks like a site's own value.</summary>
@@ -55,6 +57,31 @@ public sealed partial class KubernetesReplicationTests
             await FieldAsync(2, "configmap", owner, "{.metadata.uid}"),
             await FieldAsync(2, "configmap", child, "{.metadata.ownerReferences[*].uid}"));
         (await sites.RunAsync(1, "user", "", "delete", "configmap", child, owner)).Succeeded();
+        await QuietAsync();
+    }
+
+    // The periodic reads alone would need minutes to come to all three.
+    [Fact]
+    public async Task AWatchFindsWhatIsChangedPastTheAgentAmongManyReplicas()
+    {
+        var manifests = string.Join('\n', Enumerable.Range(0, 180).Select(static number =>
+            $$$"""{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"many-{{{number}}}"},"data":{"a":"1"}}"""));
+        (await sites.RunWithAsync(manifests, 1, "user", Both, "create", "-f", "-")).Succeeded();
+        await QuietAsync();
+
+        (await sites.RunAsync(2, "admin", "direct", "patch", "configmap", "many-7", "many-90", "-p", """{"data":{"a":"2"}}""")).Succeeded();
+        (await sites.RunAsync(2, "admin", "direct", "delete", "configmap", "many-170")).Succeeded();
+        Ran? status = null;
+        await Wait.UntilAsync(
+            "the status names all three",
+            async () => (status = await sites.Mesh[1].CheopsAsync("status")).Output
+                .Contains("3 replicas at Site2", StringComparison.Ordinal),
+            more: () => status!.All);
+
+        await sites.Mesh[1].FollowAdviceAsync("CheopsReplicaDiffers");
+        Assert.Equal("1", await FieldAsync(2, "configmap", "many-90", "{.data.a}"));
+        Assert.Equal("1", await FieldAsync(2, "configmap", "many-170", "{.data.a}"));
+        (await sites.RunWithAsync(manifests, 1, "user", "", "delete", "--wait=false", "-f", "-")).Succeeded();
         await QuietAsync();
     }
 

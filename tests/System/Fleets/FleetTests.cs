@@ -127,11 +127,12 @@ public sealed class FleetTests : Chain
         var halted = await Office.CheopsAsync("fleets", "till", "--wait");
         Assert.True(halted.ExitCode == 1 && halted.Output.Contains("of that name, which differs in price", StringComparison.Ordinal),
             halted.All);
-        Assert.Contains("CheopsFleetStopped", await Office.AlertsAsync());
+        Assert.Contains("differs in price", await Office.FollowAdviceAsync("CheopsFleetStopped"), StringComparison.Ordinal);
         Assert.Matches("till: in sync", await RunAsync(Office, "replicants", "repair", "--site", "shop-1"));
         await UntilFleetAsync(Office, "the roll-out goes on", fleet => (string?)fleet["state"] == "stable");
         Assert.Equal("1", At(canary)[Tea, "price"]);
         Assert.Single(At(shop).Writes);
+        await Wait.UntilAsync("the alert ends", async () => !(await Office.AlertsAsync()).Contains("CheopsFleetStopped"));
 
         At(canary).PriceMax = 10;
         await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"price":50}""");
@@ -140,6 +141,7 @@ public sealed class FleetTests : Chain
             (await Office.CheopsAsync("fleets", "till", "--wait")).Output);
         Assert.Contains("422: too expensive", await RunAsync(Office, "fleets", "till", "--site", "shop-1"), StringComparison.Ordinal);
         Assert.Equal("1", At(shop)[Tea, "price"]);
+        Assert.Contains("shop-1", await Office.FollowAdviceAsync("CheopsFleetSitesFailed"), StringComparison.Ordinal);
         await RunAsync(Office, "fleets", "proceed", "till");
         await UntilAsync("the last wave has it", () => At(shop)[Tea, "price"] == "50");
         Assert.Equal(1, (int)JsonNode.Parse(await RunAsync(shop, "replicants", "check", "-o", "json"))!["unlisted"]!);
@@ -152,9 +154,13 @@ public sealed class FleetTests : Chain
         await shop.StartAsync();
         await UntilFleetAsync(
             Office, "the author hears of the drift", fleet => $"{fleet["sites"]}".Contains("differs in price", StringComparison.Ordinal));
+        Assert.Contains("differs in price", await Office.FollowAdviceAsync("CheopsFleetSitesDiffer"), StringComparison.Ordinal);
         await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"milk","price":1}""");
         At(canary).PriceMax = 99;
         await UntilAsync("the next edition mends it", () => At(shop)[Tea, "price"] == "50");
+        await Wait.UntilAsync(
+            "the alerts end",
+            async () => !(await Office.AlertsAsync()).Any(static name => name.StartsWith("CheopsFleet", StringComparison.Ordinal)));
         await shop.EndAsync();
         At(shop).Things.Clear();
         shop.Settings["CHEOPS_DRIFT"] = "repair";

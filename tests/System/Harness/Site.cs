@@ -168,6 +168,28 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
     /// <summary>The names of the alerts that hold.</summary>
     public async Task<string[]> AlertsAsync() => (await CheopsAsync("status", "-o", "json")).Alerts();
 
+    /// <summary>Waits for an alert, and runs the commands that it advises in a shell, as they are printed.</summary>
+    /// <returns>What they have printed. A command may exit with 1, since it finds the trouble.</returns>
+    public async Task<string> FollowAdviceAsync(string alert)
+    {
+        Ran? status = null;
+        await Wait.UntilAsync(
+            $"{Name} has {alert}",
+            async () => (status = await CheopsAsync("status", "-o", "json")).Alerts().Contains(alert),
+            more: () => status!.All);
+        var commands = JsonDocument.Parse(status!.Output).RootElement.GetProperty("alerts").EnumerateArray()
+            .First(one => one.GetProperty("name").ValueEquals(alert)).GetProperty("commands");
+        var printed = "";
+        foreach (var command in commands.EnumerateArray())
+        {
+            var ran = await Commands.RunAsync(["sh", "-c", $"cheops() {{ \"$0\" \"$@\"; }}; {command}", Places.Cheops], Environment());
+            Assert.True(ran is { ExitCode: 0 or 1, Output.Length: > 0 }, $"{command}: {ran.All}");
+            printed += ran.Output;
+        }
+
+        return printed;
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (_agent is not null) await _agent.DisposeAsync();

@@ -9,13 +9,13 @@ namespace Cheops.Tests.Unit.Health;
 public sealed class AdviceTests
 {
     private const string OfMachine = "its commands are the machine's", OfLinks = "'cheops ping' and the mesh need real links";
-    private const string OfFleets = "a fleet needs invited sites, and its alerts only point to 'cheops fleets'";
+    private const string InSystemTests = "a system test follows its advice, with real agents";
 
     /// <summary>The alerts without a situation here, and why.</summary>
     private static readonly Dictionary<string, string> Untried = new()
     {
-        ["CheopsDiskFull"] = OfMachine,
-        ["CheopsDiskLow"] = OfMachine,
+        ["CheopsDiskFull"] = InSystemTests,
+        ["CheopsDiskLow"] = InSystemTests,
         ["CheopsNotReady"] = OfMachine,
         ["CheopsAddressAbsent"] = OfMachine,
         ["CheopsReloadFailed"] = OfMachine,
@@ -25,16 +25,16 @@ public sealed class AdviceTests
         ["CheopsCertificateExpired"] = OfLinks,
         ["CheopsCertificateExpiring"] = OfLinks,
         ["CheopsJoinFailed"] = OfLinks,
-        ["CheopsSiteDown"] = OfLinks,
+        ["CheopsSiteDown"] = InSystemTests,
         ["CheopsSiteReportedDown"] = OfLinks,
         ["CheopsSiteDuplicated"] = "it needs two machines of one name, and only points to 'cheops sites'",
         ["CheopsDiskUnwritable"] = "only a real mesh tells of a disk, and the alert only points to 'cheops sites'",
-        ["CheopsServiceFailing"] = "only a whole agent counts a service's errors, and the alert only points to 'cheops sites'",
+        ["CheopsServiceFailing"] = InSystemTests,
         ["CheopsResourcesAtRisk"] = "it needs a profile with dependencies, and only points to a list",
         ["CheopsWritersCompete"] = "it needs two controllers, and only points to the replicant",
-        ["CheopsFleetStopped"] = OfFleets,
-        ["CheopsFleetSitesFailed"] = OfFleets,
-        ["CheopsFleetSitesDiffer"] = OfFleets,
+        ["CheopsFleetStopped"] = InSystemTests,
+        ["CheopsFleetSitesFailed"] = InSystemTests,
+        ["CheopsFleetSitesDiffer"] = InSystemTests,
     };
 
     private static readonly Dictionary<string, Situation> Situations = new()
