@@ -8,7 +8,8 @@ namespace Cheops.Agent.Replication.Baselines;
 /// <param name="Baseline">Its baseline afterwards.</param>
 /// <param name="Differing">The paths that lack the effect.</param>
 /// <param name="Own">The paths of which its service has made values of its own.</param>
-internal sealed record FollowedEffect(Baseline Baseline, List<string> Differing, List<string> Own);
+/// <param name="IsUnsure">Whether the baseline has taken folded fields that nothing shows to be right.</param>
+internal sealed record FollowedEffect(Baseline Baseline, List<string> Differing, List<string> Own, bool IsUnsure);
 
 /// <summary>Takes an operation's effect at the deciding site, and compares it at the others.</summary>
 /// <remarks>
@@ -27,6 +28,9 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
 
     /// <summary>Whether a replica may have a change that was given up, which would explain a differing result.</summary>
     public bool IsUnverified { get; init; }
+
+    /// <summary>Whether the request is for the item's own path, and so is no action.</summary>
+    public bool IsOfItem { get; init; }
 
     /// <summary>The effect, and the baseline with it. Fields that had drifted stay so, unless the request has set them.</summary>
     /// <param name="before">The replica before the operation.</param>
@@ -74,13 +78,15 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         {
             var path = after.PathOf(field.Name) ?? written.Paths.FirstOrDefault(named => FieldNames.Of(named) == field.Name);
             var marks = MarksFor(field, hashes[field.Name], moved.Contains(field.Name), isFolded: path is not null && after[path] is null);
-            renewals.Add(new(field.Name, path, marks | WatchMarks.Latest));
+            var isDisputed = marks == WatchMarks.Lacking && !moved.Contains(field.Name) && MayBeDriftThere(field, hashes[field.Name]);
+            renewals.Add(new(field.Name, path, (isDisputed ? WatchMarks.None : marks) | WatchMarks.Latest));
             if (marks == WatchMarks.Lacking) differing.Add(path ?? "");
             else if (marks == WatchMarks.Unshared && field.Role == EffectRole.Named && field.Before != field.After) own.Add(path ?? "");
         }
 
         var kept = baseline.WithoutLatest().Without(one => effect.Fields.Contains(new(one.Name, EffectRole.Dropped, 0, 0)));
-        return new(kept.With(after, renewals.Concat(FilledHere(fields, isCreate))), differing, own);
+        var isUnsure = fields.Any(one => one.Role == EffectRole.Uncompared && hashes[one.Name] != one.After && after.IsParent(one.Name));
+        return new(kept.With(after, renewals.Concat(FilledHere(fields, isCreate))), differing, own, isUnsure);
     }
 
     /// <summary>The paths of the strings that this site's service has issued otherwise than the deciding site's.</summary>
@@ -144,6 +150,12 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         var isOwn = field.Role == EffectRole.Named && isAlteredHere && isAlteredThere && !mayHaveDrifted;
         return isOwn ? WatchMarks.Unshared : WatchMarks.Lacking;
     }
+
+    // A change past the agent between the deciding site's two reads looks like the request's work. This replica shows all that the request
+    // has written, so it does not lack the operation, and neither site is known to be wrong.
+    private bool MayBeDriftThere(EffectField field, uint hash) =>
+        field is { Role: EffectRole.Altered, After: not 0 } && hash == field.Before && IsOfItem && !written.HasOtherForm
+        && written.Paths.Any() && written.Paths.All(written.IsAsWritten);
 
     // What only this site's service has filled into a new resource, or into a new element of a list, is no addition.
     private IEnumerable<Renewal> FilledHere(ImmutableArray<EffectField> fields, bool isCreate)

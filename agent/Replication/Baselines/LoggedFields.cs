@@ -47,7 +47,29 @@ internal sealed record LoggedFields(ImmutableArray<LoggedValue> Values, bool Has
         var unwatched = Values.Where(value => HasAllChanges && value.Hash is not (null or 0) && now.PathOf(value.Name) is not null
             && !observed.Watched.Any(one => one.Name == value.Name));
         var watched = observed.Watched.Concat(unwatched.Select(static value => (value.Name, Marks: WatchMarks.None)));
-        return observed with { Watched = [.. watched.Select(one => (one.Name, MarksOf(one.Name, one.Marks, now)))] };
+        return observed with { Watched = [.. Unfolded([.. watched.Select(one => (one.Name, MarksOf(one.Name, one.Marks, now)))], now)] };
+    }
+
+    // A parent cannot say which of its folded fields has moved, so the log alone speaks for those that it has. A field that is gone has no
+    // path to its parent, and then each parent keeps its marks.
+    private List<(uint Name, WatchMarks Marks)> Unfolded(List<(uint Name, WatchMarks Marks)> watched, ReplicaFields now)
+    {
+        var parents = watched.Where(one => now.IsParent(one.Name) && (one.Marks & WatchMarks.Unshared) == 0)
+            .ToDictionary(static one => one.Name, static one => one.Marks);
+        if (HasAllChanges || parents.Count == 0 || watched.Count + now.All.Count > SiteObservation.LeavesMax) return watched;
+        if (Values.Any(value => value.Hash is not (null or 0) && now.PathOf(value.Name) is null)) return watched;
+
+        var logged = Values.Where(static value => value.Hash is not null).ToLookup(static value => value.Name);
+        var unfolded = watched.ConvertAll(one => parents.ContainsKey(one.Name) ? (one.Name, one.Marks & ~WatchMarks.Moved) : one);
+        foreach (var leaf in now.All.Where(static leaf => !leaf.LooksOwn))
+        {
+            if (FieldNames.Covering(leaf.Path, parents.ContainsKey) is not { } parent) continue;
+            unfolded.Add((leaf.Name, logged[leaf.Name].FirstOrDefault() is not { } value
+                ? parents[parent]
+                : WatchMarks.Certain | (leaf.HashWith(value.Salt) == value.Hash ? 0 : WatchMarks.Moved)));
+        }
+
+        return unfolded;
     }
 
     private WatchMarks MarksOf(uint name, WatchMarks marks, ReplicaFields now)

@@ -94,6 +94,9 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
     /// <summary>Whether the replica has a field, but not as a user's.</summary>
     public bool IsExempt(uint name) => !Places.ContainsKey(name) && Exempt.Contains(name);
 
+    /// <summary>Whether a name is that of a parent, which in a baseline stands for the fields that are folded into it.</summary>
+    public bool IsParent(uint name) => PathOf(name) is { } path && this[path] is null;
+
     /// <summary>For each name, the sum of the hashes of the values at and below it; 0 where there are none.</summary>
     public Dictionary<uint, uint> HashesOf(IEnumerable<uint> names, ReadOnlySpan<byte> salt)
     {

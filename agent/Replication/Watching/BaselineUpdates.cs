@@ -89,15 +89,18 @@ internal sealed class BaselineUpdates(
     }
 
     /// <inheritdoc cref="IEffectCheck.NoteWrittenAsync"/>
-    public async Task RenewWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs)
+    public async Task RenewWrittenAsync(
+        ReplicantRecord record, DecodedOperation writer, ContentRead? before, IReadOnlyCollection<Field> values, long atUnixMs)
     {
         var note = notes.Of(record.Key);
         var seen = await observer.ReadAsync(record, writer, note.Has(NoteMarks.Bulky), context.Closing);
         var (baseline, after) = (viewer.BaselineOf(record.Key, note), seen.Fields ?? ReplicaFields.None);
+        var drifted = baseline.MovedIn((before is null ? null : viewer.Parse(record, before).Fields) ?? ReplicaFields.None);
         var renewals = from value in values
                        where value is { IsWriteOnly: false, IsOpaque: false }
                            && (value.Content is null || after[FieldSelection.PathOf(value)] is not null)
                        let renewal = baseline.Covering(FieldSelection.PathOf(value), WatchMarks.Latest)
+                       where !(after.IsParent(renewal.Name) && drifted.Contains(renewal.Name))
                        let isUsers = value is { IsDerived: false, IsQuiet: false } && after[renewal.Path!] is not { LooksOwn: true }
                        where isUsers || after.AreAllUsers || baseline.Find(renewal.Name) is not null
                        select renewal with { Marks = renewal.Marks | ((baseline.Find(renewal.Name)?.Marks ?? 0) & WatchMarks.Unshared) };
@@ -165,7 +168,10 @@ internal sealed class BaselineUpdates(
     {
         var earlier = result.Write.Before;
         var (before, after) = (earlier?.Fields ?? ReplicaFields.None, result.After.Fields!);
-        var drifted = result.IsCreate || result.Note.Has(NoteMarks.Unsure) ? [] : baseline.MovedIn(before);
+        var drifted = result.IsCreate ? [] : baseline.MovedIn(before);
+
+        // What has left an unsure baseline need not be drift. But a parent's renewal would take all its fields for right.
+        if (result.Note.Has(NoteMarks.Unsure)) drifted.RemoveWhere(name => !after.IsParent(name));
         var (renewed, effect) = RulesFor(result, baseline).Take(before, drifted, IssuedIn(result));
         (result.Note, result.IsSuspect) = (result.Note with { Fields = renewed.Fields }, drifted.Count > 0);
         if (!result.IsSuspect && !result.IsCreate) result.IsSuspect = renewed.MovedIn(after).Count > 0;
@@ -190,7 +196,7 @@ internal sealed class BaselineUpdates(
         }
 
         var hasMoved = !result.IsCreate && followed.Baseline.MovedIn(result.After.Fields!).Count > 0;
-        result.Note = result.Note with { Fields = followed.Baseline.Fields };
+        result.Note = (result.Note with { Fields = followed.Baseline.Fields }).With(followed.IsUnsure ? NoteMarks.Unsure : 0);
         result.IsSuspect = hasMoved || followed.Differing.Count > 0
             || effect.Fields.Any(static field => field.Role == EffectRole.Uncompared);
 
@@ -310,6 +316,7 @@ internal sealed class BaselineUpdates(
         new(baseline, result.After.Fields ?? ReplicaFields.None, result.Write.Written, result.Operation.Id)
         {
             IsUnverified = result.Job.GivenUp.Count > 0,
+            IsOfItem = RequestForm.BelowOf(result.Operation.Profile, result.Operation).Length == 0,
         };
 
     // What a read shows otherwise belongs to the response, and not to the resource.

@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
@@ -140,8 +141,9 @@ internal sealed class EffectCheck(
         && baseline.Fields.All(field => now.PathOf(field.Name) is not { } path || written.Names(path));
 
     /// <inheritdoc/>
-    public Task NoteWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs) =>
-        _baselines.RenewWrittenAsync(record, writer, values, atUnixMs);
+    public Task NoteWrittenAsync(
+        ReplicantRecord record, DecodedOperation writer, ContentRead? before, IReadOnlyCollection<Field> values, long atUnixMs) =>
+        _baselines.RenewWrittenAsync(record, writer, before, values, atUnixMs);
 
     // All sites execute such an action, so only a comparison can tell its work from drift.
     private void NoteParent(DecodedOperation operation)

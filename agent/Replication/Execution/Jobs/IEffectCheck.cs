@@ -1,5 +1,6 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
@@ -33,7 +34,9 @@ internal interface IEffectCheck
     /// <summary>Renews a baseline after values were written by requests of the agent's own making.</summary>
     /// <param name="record">The replicant.</param>
     /// <param name="writer">Supplies the user.</param>
+    /// <param name="before">The replica before those requests; null when it was not read.</param>
     /// <param name="values">The values that the replica has now.</param>
     /// <param name="atUnixMs">When the newest operation entered that the replica has.</param>
-    Task NoteWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs);
+    Task NoteWrittenAsync(
+        ReplicantRecord record, DecodedOperation writer, ContentRead? before, IReadOnlyCollection<Field> values, long atUnixMs);
 }

@@ -56,7 +56,7 @@ internal sealed class FittedWriter(
             ? await parts.Writer.WriteAsync(form, replicant, read, write)
             : await WriteSharesAsync(write, shares);
         if (effects is not null && result is { IsDone: true })
-            await effects.NoteWrittenAsync(replicant, form.Request, write.Values, request.AtUnixMs);
+            await effects.NoteWrittenAsync(replicant, form.Request, read.Source, write.Values, request.AtUnixMs);
         return result;
     });
 

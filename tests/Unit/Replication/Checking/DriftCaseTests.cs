@@ -91,6 +91,45 @@ public sealed class DriftCaseTests : CheckedShops
     }
 
     [Theory]
+    [MemberData(nameof(OperatorsAndFieldCounts))]
+    public async Task Writers_at_all_sites_shift_no_blame_among_folded_fields(string by, string fieldsBefore)
+    {
+        await StockAsync(by);
+        for (var field = 0; field < 2 * Baseline.FieldsMax; field++)
+        {
+            if ($"{field}" == fieldsBefore) At("Site3").Items["tea"]["price"] = 666;
+
+            // Concurrent changes take turns with lone ones, which carry their effects to the other sites.
+            var writers = field % 4 == 0 ? Names : [Names[field % Names.Length]];
+            await Sites.WithTimeAsync(Task.WhenAll(writers.Select(site =>
+                Sites[site].AskAsync("shop", "PATCH", Tea, Json, $$"""{"f{{field}}":1,"shared":"{{site}} {{field}}"}"""))));
+            await Sites.PassAsync(300);
+            Assert.All(Names, site => Assert.DoesNotMatch("Site[12] wrong", FindingsAt(site)));
+        }
+
+        await AssertRepairedAsync("Site3", "price", "7 7 7");
+    }
+
+    [Theory]
+    [MemberData(nameof(GroupOperators))]
+    public async Task Drift_during_a_write_is_not_spread_as_its_effect(string by)
+    {
+        foreach (var name in Names) Sites[name].Drift = DriftMode.Repair;
+        await StockAsync(by);
+        Sites["Site1"].Services["shop"] = asked =>
+        {
+            if (asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal)) At("Site1").Items["tea"]["price"] = 666;
+            return At("Site1").RespondAsync(asked);
+        };
+        AssertStatus(200, await SendAsync("PATCH", Tea, "{'stock':5}"));
+        Sites["Site1"].Services["shop"] = At("Site1").RespondAsync;
+
+        await Sites.PassAsync(2 * RepairMs);
+        Assert.Equal("666 7 7", Prices());
+        Assert.All(Names, site => Assert.Contains($"differs {Tea} price", FindingsAt(site), StringComparison.Ordinal));
+    }
+
+    [Theory]
     [MemberData(nameof(GroupOperatorsAndSites))]
     public async Task The_wrong_site_is_known_after_a_power_cut(string by, string site)
     {
