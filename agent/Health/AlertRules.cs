@@ -340,6 +340,7 @@ internal static class AlertRules
             return new($"{summary}, and something undoes each repair", advice, describe, all);
         }
 
+        if (finding.Advice is { } byHand) return new(summary, $"{byHand}. Then run the check.", [describe, .. finding.Commands]);
         return finding.IsWrong
             ? new(summary, $"Run the repair at any site. It fixes {count.Site}, or lists what a client must write again.", all, describe)
             : new(

@@ -24,7 +24,8 @@ internal static class DataEvents
             : AlertRules.Count(doubts, "operation is", "operations are") + " in doubt there";
         return new(name, site, headline, detail)
         {
-            Advice = $"Run the repair at any site. It gives {site} what the other sites have."
+            Advice = $"Run the repair at any site. It gives {site} what the other sites have. If it lists something for you to write, "
+                + "do so and run it again."
                 + (doubts > 0 ? " It lists the operations that the service may have executed: resolve those yourself." : ""),
             Commands = doubts > 0 ? [AlertRules.RepairOf(site), "cheops operations"] : [AlertRules.RepairOf(site)],
             Explains = alert => IsOfLapses(alert, member, member.Behind) || IsOfDifferences(alert, member)

@@ -155,6 +155,9 @@ internal sealed record FindingVitals(string Site, string Service, string Path, s
     /// <summary>The finding, as the rest of a sentence that begins with the path.</summary>
     public string Text { get; init; } = "";
 
+    /// <summary>What to do where no repair can end it; else null.</summary>
+    public string? Advice { get; init; }
+
     /// <summary>The repairs of this one replicant.</summary>
     public string[] Commands { get; init; } = [];
 

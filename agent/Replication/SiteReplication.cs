@@ -88,7 +88,11 @@ internal sealed class SiteReplication : IAsyncDisposable
             parts.SiteUsers, Index.Store.Tenants);
         var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, Index));
         var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
-        var differences = new DifferenceParts(context, groups, Index, instance, requests, sender) { Restored = parts.Restored };
+        var differences = new DifferenceParts(context, groups, Index, instance, requests, sender)
+        {
+            Restored = parts.Restored,
+            IsReleasedByFleet = key => Fleets!.IsReleased(key),
+        };
         var keeper = new OwnFieldKeeper(differences);
         var restoreCalls = new RestoreCalls(differences, keeper);
         var variants = new ReplicaVariants(

@@ -70,11 +70,11 @@ internal sealed class ExactValues(IReadOnlyList<Leaf> forms, IReadOnlyList<Leaf>
             .Concat(watched.Where(static one => !one.Has(WatchMarks.Guessed))
                 .Select(one => (one.Name, Find(one.Name), HasMoved(one, salt))));
 
+    public Leaf? Find(uint name) =>
+        forms.Concat(parts).FirstOrDefault(leaf => leaf.Name == name) ?? Ignored.FirstOrDefault(leaf => leaf.Name == name);
+
     // No user has written a digest.
     private static WatchedField DigestOf(Leaf part, byte[] salt) => new(part.Name, part.HashWith(salt), WatchMarks.Guessed);
 
     private bool HasMoved(WatchedField watched, byte[] salt) => Find(watched.Name)?.HashWith(salt) != watched.Value;
-
-    private Leaf? Find(uint name) =>
-        forms.Concat(parts).FirstOrDefault(leaf => leaf.Name == name) ?? Ignored.FirstOrDefault(leaf => leaf.Name == name);
 }

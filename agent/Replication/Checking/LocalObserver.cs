@@ -113,7 +113,7 @@ internal sealed class LocalObserver(
     /// <summary>The replica's values at some paths, as JSON text; empty for an absent one. Null when they cannot be read.</summary>
     public async Task<string[]?> ReadValuesAsync(ReplicantKey key, string[] paths) =>
         await ObserveAsync(key, isForVerdict: false) is { Fields: { } fields }
-            ? Array.ConvertAll(paths, path => Excerpts.Of(fields[path]?.Shown ?? ""))
+            ? Array.ConvertAll(paths, path => Excerpts.Of((fields[path] ?? fields.Exact.Find(FieldNames.Of(path)))?.Shown ?? ""))
             : null;
 
     /// <summary>This site's part of a verdict.</summary>

@@ -193,7 +193,8 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
                 // A record may be away for a moment while it changes its group.
                 if (parts.Index.Find(entry.Key) is not { } record || record.CreatedBy != entry.CreatedBy)
                 {
-                    var isAwaited = parts.Index.Handovers.Find(entry.Key) is not null || parts.Restored.Awaits(entry);
+                    var isAwaited = parts.Index.Handovers.Find(entry.Key) is not null || parts.Restored.Awaits(entry)
+                        || parts.IsReleasedByFleet(entry.Key);
                     if (!isAwaited && orphans.Add(entry) && _orphans.Contains(entry)) parts.Table.Remove(entry);
                     continue;
                 }

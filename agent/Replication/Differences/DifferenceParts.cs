@@ -32,6 +32,9 @@ internal sealed class DifferenceParts(
 
     public required RestoredFields Restored { get; init; }
 
+    /// <summary>Whether a resource is of a fleet that this site has stopped following, and may follow again.</summary>
+    public required Predicate<ReplicantKey> IsReleasedByFleet { get; init; }
+
     public LocalInstance Instance => instance;
 
     public DirectSender Sender => sender;

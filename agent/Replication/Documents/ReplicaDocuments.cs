@@ -103,10 +103,20 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
     }
 
     /// <summary>The replica as a write has left it; null where what was observed cannot stand for a read of its own.</summary>
-    public ReplicaRead? After(ReplicantRecord replicant, ObservedWrite? write) =>
-        write is null || write.Replicant.Key != replicant.Key ? null
-        : write.After.Echo is { } echo ? new(Echoed, ShapeOf(replicant.Key, replicant.Resource).Read(echo)) { Content = echo }
-        : Reuse(replicant, write.After.Read, write.Request);
+    /// <remarks>
+    /// No earlier read vouches for the fields in the response to a create. The caller then reads by itself, when the create no longer
+    /// counts among the operations in flight.
+    /// </remarks>
+    public ReplicaRead? After(ReplicantRecord replicant, ObservedWrite? write)
+    {
+        if (write is null || write.Replicant.Key != replicant.Key) return null;
+        if (write.After.Echo is not { } echo) return Reuse(replicant, write.After.Read, write.Request);
+
+        var shape = ShapeOf(replicant.Key, replicant.Resource);
+        return write.Request.Kind == OperationKind.Create && !shape.Traits.EchoesWrites
+            ? null
+            : new(Echoed, shape.Read(echo)) { Content = echo };
+    }
 
     /// <summary>A read that was made for another purpose; null unless <see cref="ReadAsync"/> would make the same for a request.</summary>
     public ReplicaRead? Reuse(ReplicantRecord replicant, ContentRead? read, DecodedOperation request) =>

@@ -38,6 +38,10 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
         return true;
     }
 
+    /// <summary>Whether a fleet that this site has stopped following has left it a resource.</summary>
+    public bool IsReleased(ReplicantKey key) =>
+        Site.All.Any(fleet => !fleet.HoldsPaths && fleet.Holdings.At(AddressOf(key)) is { Exists: true });
+
     /// <summary>Whether this site is deleting a fleet's resource. A person may then have to help, as by removing a finalizer.</summary>
     public bool IsBeingDeleted(ReplicantRecord record) =>
         FleetOf(record) is { Author: null } fleet && fleet.Holdings.At(AddressOf(record.Key)) is { } held

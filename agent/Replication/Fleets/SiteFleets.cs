@@ -65,6 +65,9 @@ internal sealed class SiteFleets : IEditionComparer
     /// <summary>The fleets' changes, for the deletions of groups and other fleets.</summary>
     public IEnumerable<IChangeLog> Logs() => Site.All.Select(fleet => new FleetChangeLog(_shared.Context.Site, fleet, Site.Parts));
 
+    /// <inheritdoc cref="FleetRecords.IsReleased"/>
+    public bool IsReleased(ReplicantKey key) => _records.IsReleased(key);
+
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
         new FleetPolicy(
             _shared.Context.Site, protocol, _records, new(_shared.Instance.Naming), new(_shared.Context, _records),

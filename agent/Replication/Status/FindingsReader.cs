@@ -57,7 +57,8 @@ internal sealed class FindingsReader(
             : null;
         return new(site, key.Service, key.DisplayPath(), finding.Missing.Contains(site) ? "" : finding.Fields, finding.IsDrift)
         {
-            Text = advice is null ? finding.Describe() : $"{finding.Describe()}. {advice}",
+            Text = finding.Describe(),
+            Advice = advice,
             Commands = advice is null
                 ? finding.CommandsFor(key)
                 : [Shell.Command("cheops replicants check", key.DisplayPath(), "-s", key.Service)],

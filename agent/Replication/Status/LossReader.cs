@@ -25,6 +25,9 @@ internal sealed class LossReader
         (_context, _groups, _index) = (context, groups, index);
         var ofRecords = index.Any ? DataLoss.Older : DataLoss.Lost;
         context.Events.Subscribe<DataAreOlder>(_ => _own = new(DataLoss.Older, context.Time.GetTimestamp()));
+
+        // What a site lacks after its return need not come from an earlier snapshot.
+        context.Events.Subscribe<SiteIsBack>(_ => _own = _own is { Loss: DataLoss.Older } ? null : _own);
         context.Events.Subscribe<RecordsAreLost>(_ => _own = new(ofRecords, context.Time.GetTimestamp()));
     }
 

@@ -69,7 +69,7 @@ internal sealed class WriteObserver(
         var echo = viewer.EchoIn(record, request, response);
         var write = Begin(request, record, await LoadBodyAsync(job)) with { Before = before, Response = echo?.Fields };
         if (echo?.Fields is { } shown && Echoes(record, request) && IsComplete(shown, note)
-            && (!job.RecordsChange || IsLikeRead(request, shown, before)))
+            && (!job.RecordsChange || request.Kind == OperationKind.Create || IsLikeRead(request, shown, before)))
         {
             return WithAfter(write, echo);
         }

@@ -107,11 +107,37 @@ public sealed class FleetTests : Chain
         if (losesService) At(shop).Things.Clear();
         await RunAsync(shop, "restore", backup);
         await shop.StartAsync();
+        if (!losesService)
+        {
+            // A backup has no record of a fleet's resources, so a person lets the fleet take over one that differs.
+            Assert.Contains("repair", await Office.FollowAdviceAsync("CheopsFleetSitesFailed"), StringComparison.Ordinal);
+            await RunAsync(Office, "replicants", "repair", "--site", "shop-1");
+        }
+
         await UntilAsync("the shop has both", () => (At(shop)[Tea, "price"], At(shop)[Tea, "stock"]) == ("9", "2"));
 
         // The common value is the edition's, and not the backup's.
         await RunAsync(shop, "replicants", "reset", Tea);
         Assert.Equal("2", At(shop)[Tea, "price"]);
+    }
+
+    [Fact]
+    public async Task AShopThatFollowsAgainKeepsItsOwnValue()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1,"stock":1}""");
+        await UntilFleetAsync(Office, "the shop has it", fleet => (int?)fleet["waves"]?[0]?["ready"] == 1);
+        await ExpectAsync(200, Office, "PATCH", Tea, "only(shop-1)", """{"price":9}""");
+
+        await RunAsync(Office, "sites", "label", "shop-1", "kind=closed");
+        await Wait.UntilAsync("the tea is the shop's own", async () => (await shop.CheopsAsync("replicants", Tea)).ExitCode == 1);
+
+        // The agent drops own fields without a replicant in its second sweep.
+        await Task.Delay(TimeSpan.FromSeconds(12));
+        await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"price":2,"stock":2}""");
+        await RunAsync(Office, "sites", "label", "shop-1", "kind=shop");
+        await UntilAsync("the shop follows again", () => At(shop)[Tea, "stock"] == "2");
+        await UntilAsync("the shop has its own price", () => At(shop)[Tea, "price"] == "9");
     }
 
     [Fact]

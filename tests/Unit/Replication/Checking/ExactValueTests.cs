@@ -28,6 +28,8 @@ public sealed class ExactValueTests() : CheckedShops("""
         await SendAsync("PATCH", Tea, "{'price':8}");
         await Sites.PassAsync(RoundMs + ReconcileRules.RepairPauseMs);
         AssertFindings($"Site2 wrong {Tea} steps");
+        var values = await Sites.WithTimeAsync(Sites["Site1"].Replication!.Checking.ValuesAsync(new("shop", "/items", "tea")));
+        Assert.Equal((Written, """["a","b","c"]"""), (values!["steps"]["Site1"], values["steps"]["Site2"]));
 
         await SucceedsAsync(CommandAsync("mend", "site=Site2"));
         await Sites.PassAsync(RoundMs);
@@ -108,7 +110,7 @@ public sealed class ExactValueTests() : CheckedShops("""
         await Sites.PassAsync(RoundMs);
         AssertFindings($"Site2 differs {Tea} branches");
         var finding = Assert.Single(VitalsAt("Site3").Findings);
-        Assert.Contains("bypassing the agent", finding.Text, StringComparison.Ordinal);
+        Assert.Contains("bypassing the agent", finding.Advice, StringComparison.Ordinal);
         Assert.Equal([$"cheops replicants check {Tea} -s shop"], finding.Commands);
         Assert.Contains("differ in branches. No repair", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
 
