@@ -119,11 +119,12 @@ internal sealed class RestoreSweep(DifferenceParts parts, OwnFieldKeeper keeper,
         {
             using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
             var user = parts.Documents.AsOperator(record);
-            if ((await parts.Documents.ReadAsync(record, user)).Document?.Json is null) return false;
+            if ((await parts.Documents.ReadAsync(record, user)).Document?.Json is not { } replica) return false;
             if (parts.Table.Find(RestoredFields.StandInFor(saved.Key, saved.CreatedBy)) != saved) return false;
 
-            await parts.SaveAsync(record, saved.Fields, isOverwritten: true);
-            await keeper.SettleAsync(record, user, saved.Fields);
+            var fields = saved.Fields.ConvertAll(field => field.WithCommon(FieldValues.At(replica, field.Path)));
+            await parts.SaveAsync(record, fields, isOverwritten: true);
+            await keeper.SettleAsync(record, user, fields);
             return true;
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
