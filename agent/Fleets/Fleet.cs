@@ -74,6 +74,11 @@ internal sealed class Fleet
     /// <summary>Whether its holdings count: a site that has stopped matching has them as its own.</summary>
     public bool HoldsPaths => _author is not null || Follower.Progress.State != FollowState.NotHeard;
 
+    /// <summary>Whether this site has resources of it and takes no edition of its author, as after a removal or a restriction.</summary>
+    public bool IsCutOff => _head.Author != _parts.Site
+        && !(_parts.Trust.IsAdmin(_head.Author) && _parts.Trust.MayWrite(_head.Author, _head.Service))
+        && Holdings.All.Any(static held => held.Exists);
+
     /// <summary>Whether somebody has the turn, so that the holdings may lag behind the index.</summary>
     public bool IsBusy => _turns.IsTaken(this);
 

@@ -95,7 +95,8 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
         var unread = now.Replication.Sweep.Unchecked;
         var apart = now.Replication.LeftOut.Count(static one => one.Why == Exclusion.Restricting);
         return (unread > 0 ? $", {AlertRules.Count(unread, "replica", "replicas")} unchecked" : "")
-            + (apart > 0 ? $", {AlertRules.Count(apart, "group", "groups")} stopped by {Variables.Allow} here" : "");
+            + (apart > 0 ? $", {AlertRules.Count(apart, "group", "groups")} stopped by {Variables.Allow} here" : "")
+            + (now.FleetsCutOff > 0 ? $", {AlertRules.Count(now.FleetsCutOff, "fleet", "fleets")} no longer followed" : "");
     }
 
     private string AllIsWell(Vitals now)

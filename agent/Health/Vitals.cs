@@ -49,6 +49,9 @@ internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAft
     /// <summary>The fleets. Only their authors know the waves.</summary>
     public ImmutableArray<FleetInfo> Fleets { get; init; } = [];
 
+    /// <summary>How many fleets have resources here that no edition reaches any more.</summary>
+    public int FleetsCutOff { get; init; }
+
     public ReplicationVitals Replication { get; init; } = new();
 
     public string StateOf(SiteStatus site) => AgentApi.StateOf(site, At, SilentAfter);

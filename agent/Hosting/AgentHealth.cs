@@ -64,6 +64,7 @@ internal sealed partial class AgentHealth(
         Incidents = replication.Incidents.All,
         Replication = replication.Opened?.Vitals.Read() ?? new(),
         Fleets = replication.Opened?.Fleets.Site is { } fleets ? [.. fleets.All.Select(fleet => FleetInfos.Of(fleets.Parts, fleet))] : [],
+        FleetsCutOff = replication.Opened?.Fleets.Site.All.Count(static fleet => fleet.IsCutOff) ?? 0,
     };
 
     /// <summary>Reads the certificates that the settings name. A file that is renewed later counts after the next reload.</summary>

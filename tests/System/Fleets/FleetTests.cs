@@ -141,6 +141,20 @@ public sealed class FleetTests : Chain
     }
 
     [Fact]
+    public async Task ARemovedShopSaysThatItNoLongerFollows()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1}""");
+        await UntilFleetAsync(Office, "the shop has it", fleet => (int?)fleet["waves"]?[0]?["ready"] == 1);
+        Assert.DoesNotContain("fleet", await RunAsync(shop, "status"), StringComparison.Ordinal);
+
+        await RunAsync(Office, "sites", "remove", "shop-1", "--force");
+        await Wait.UntilAsync(
+            "the first line says so",
+            async () => (await shop.CheopsAsync("status")).Output.Contains("1 fleet no longer followed.", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task AFailingCanaryHaltsAndWhatAShopHasOrLosesWaitsForARepair()
     {
         var line = await InviteShopsAsync();
