@@ -94,7 +94,10 @@ internal sealed class Reporter
     {
         var (head, progress) = (_fleet.Head, _fleet.Follower.Progress);
         var detail = Quotes.Vouched(Quotes.Withheld(progress.Detail));
-        return head.Author == _parts.Site || progress.State == FollowState.NotHeard
+
+        // A site that waits for its first edition has nothing to say, unless the author may have a report from before a loss of its data.
+        var isQuiet = progress.State == FollowState.NotHeard && !(_fleet.MayHaveForgotten && _fleet.IsFollowedHere);
+        return head.Author == _parts.Site || isQuiet
             ? null
             : new(_parts.Trust.Key, new(head.Name, head.Epoch, head.Round, progress.Edition, progress.State, detail));
     }

@@ -62,6 +62,21 @@ public sealed class FleetStoryTests
         new TakeBackup(0, Shop), Create(0, 1, "item1"), new ClockJump(8_000, Shop, -3_600_000),
         new LoseDisk(8_000, Shop, DataLoss.Everything, WithService: true, 1_000));
 
+    // The take halts the roll-out, and no edition is stable, so the shop has none to follow.
+    [Fact]
+    public void A_restored_shop_that_waits_for_its_wave_is_no_longer_called_ready()
+    {
+        var waves = ImmutableSortedDictionary<string, int>.Empty.Add(Shop, 1).Add("Site4", 10).Add("Site5", 2);
+        Step[] steps =
+        [
+            new TakeBackup(8_000, "Site5"), Create(9_086, 1, "item1"), new TakeImage(15_872, Office),
+            new PutBack(18_950, Office, WithService: false, IsNoticed: true, 8_366), new TakeFleet(35_548, Spare),
+            new LoseDisk(37_106, "Site5", DataLoss.Everything, WithService: false, 5_365),
+        ];
+        Assert.Contains("Site5    logs: this site has edition 1", Stories.Telling.Passes(FleetScenario.With(1, 5, new(waves), steps)),
+            StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_shop_that_is_put_back_to_before_its_repair_reports_that_it_differs() => Passes(
         choosesIds: false,
