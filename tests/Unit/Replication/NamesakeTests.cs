@@ -86,6 +86,27 @@ public sealed class NamesakeTests : TwoClusters
         Assert.Equal((null, "both"), (First.Of("web"), Second.Of("web")));
     }
 
+    [Theory]
+    [InlineData("&", "PATCH")]
+    [InlineData("&", "DELETE")]
+    [InlineData("&&", "PATCH")]
+    [InlineData("&&", "DELETE")]
+    public async Task A_forwarded_write_spares_the_resource_that_took_the_replicas_place(string by, string method)
+    {
+        var scope = $"Scope: Site1 {by} Site2\r\n";
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, scope + Json, ConfigMaps.Object("web", "both")));
+        await SettledAsync();
+
+        // Site1 is stuck on a change, so it forwards the next one.
+        First.Fault = Fault.OnWrites(500);
+        Assert.Equal("200", await StatusAsync("Site2", "PATCH", Web, Merge, """{"data":{"size":"5"}}"""));
+        Second.Replace("web", "another");
+        var response = await AskAsync("Site1", method, Web, Merge, method == "PATCH" ? """{"data":{"of":"changed"}}""" : "");
+        Assert.Equal(("both", "another"), Seen);
+        Assert.Contains(" 503 ", response.FirstLine, StringComparison.Ordinal);
+        Assert.Contains("at Site2 has just been found missing", response.Content, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task What_is_deleted_and_not_gone_yet_is_still_the_replicant()
     {

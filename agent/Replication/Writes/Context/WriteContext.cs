@@ -81,6 +81,9 @@ internal sealed class WriteContext(
     public string? ForwardedBy =>
         IsPlanned && request.Exchange.Origin.Link?.FromSite is { } sender && Sites.Contains(sender) ? sender : null;
 
+    /// <summary>Whether another site has forwarded a write without a scope. Its client cannot mean a resource of this site's own.</summary>
+    public bool IsForwardedWithoutScope => IsPlanned && !NamesSites && request.Exchange.Origin.Link is not null;
+
     public RequestShape Shape { get; set; } = null!;
 
     /// <summary>Whether a planned write's path names one resource, which may be a replicant or become one.</summary>

@@ -29,6 +29,13 @@ internal sealed class OtherUsersResource(ReplicationContext context, ResourceInd
         var isOthers = item?.Status == 404
             || (item?.Status == 200 && context.Digests.AreSame(known, ResourceIdentity.Of(write.Shape.Resource, item.Body.Span)) == false);
         if (!isOthers) return null;
+        if (!isNew && item!.Status == 200 && write.IsForwardedWithoutScope)
+        {
+            return ReplicationProblems.NotReplicable(
+                $"the request was forwarded to {context.Site}, where this user's {record.Key.MetaId} is no replica. Nothing was changed. "
+                + $"Run 'cheops operations' at {write.Request.Exchange.Origin.Link!.FromSite} to see what it waits for, then retry");
+        }
+
         if (!isNew) return new WriteOutcome.RunLocally(record);
 
         // The client's 404 may as well be for a replica of its own that is lost.

@@ -5,14 +5,17 @@ using Cheops.Agent.Replication.Writes.Route;
 namespace Cheops.Agent.Replication.Writes.Report;
 
 /// <summary>
-/// Goes on with a write whose path has turned out to name no replica here. Without a scope the client means whatever this site has under
-/// that name.
+/// Goes on with a write whose path has turned out to name no replica here. Without a scope, a client of this site means whatever the site
+/// has under that name.
 /// </summary>
 internal sealed class ChangeOwnResource(string site, ResourceIndex index, OwnResources own) : IWriteStep
 {
     public bool AppliesTo(WriteContext write) => write.IsPlanned && write.FoundNoReplicaAt(site);
 
-    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write) => write.NamesSites
-        ? await own.WhyNotDecidedAsync(write.Operation, index.Find(write.Operation.Replicant))
-        : new WriteOutcome.RunLocally(write.Replicant);
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var record = index.Find(write.Operation.Replicant);
+        if (write.IsForwardedWithoutScope) return own.ReplicaLost(write.Operation.Replicant, record);
+        return write.NamesSites ? await own.WhyNotDecidedAsync(write.Operation, record) : new WriteOutcome.RunLocally(write.Replicant);
+    }
 }

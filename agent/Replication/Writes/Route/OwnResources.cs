@@ -24,7 +24,7 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
     public async Task<Problem?> WhyNotDecidedAsync(DecodedOperation operation, ReplicantRecord? record)
     {
         var (site, key) = (context.Site, operation.Replicant);
-        var holders = record is null ? "" : string.Join(" or ", record.LocalIds.Keys);
+        var holders = HoldersOf(record);
         if (holders.Length > 0 && await ExistsAsync(operation) is not false and var exists)
         {
             var own = exists == true
@@ -39,8 +39,13 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
 
         if (record is not null && operation is { Kind: OperationKind.Create, Method: "POST" })
             return await repairs.WhyNotEqualAsync(operation, record.LocalIds.Keys);
-        return ReplicationProblems.ReplicaLost(
-            $"the replica of {key} at {site} has just been found missing. Nothing was done at any site: retry the request"
-            + (holders.Length > 0 ? $", and {holders} will decide it" : ""));
+        return ReplicaLost(key, record);
     }
+
+    /// <summary>The error for a write that another site has to decide.</summary>
+    public Problem ReplicaLost(ReplicantKey key, ReplicantRecord? record) => ReplicationProblems.ReplicaLost(
+        $"the replica of {key} at {context.Site} has just been found missing. Nothing was done at any site: retry the request"
+        + (HoldersOf(record) is { Length: > 0 } holders ? $", and {holders} will decide it" : ""));
+
+    private static string HoldersOf(ReplicantRecord? record) => record is null ? "" : string.Join(" or ", record.LocalIds.Keys);
 }

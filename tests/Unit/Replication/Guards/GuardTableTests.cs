@@ -92,6 +92,31 @@ public sealed class GuardTableTests : IAsyncLifetime
         Assert.Matches("^Site1 ~(prod)?/v1/items/tea, Site2 ~(prod)?/v1/items/tea$", ChangesSince(before));
     }
 
+    [Fact]
+    public async Task A_forwarded_write_spares_the_users_own_resource_at_the_other_site()
+    {
+        const string Key = """POST /v1/keys {"name":"main"}""", Ann = "Authorization: Bearer ann", Bob = "Authorization: Bearer bob";
+        await SendAsync("Site1", Key, "Site1 & Site2", Ann);
+        foreach (var site in Names) await SendAsync(site, Key, "here", Bob);
+
+        // Site1 is stuck on a change of the replicant, so it forwards the next write of that path.
+        _sites["Site1"].Services["shop"] = asked => asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"))
+            : _shops["Site1"].RespondAsync(asked);
+        await SendAsync("Site2", """PATCH /v1/keys/main {"price":5}""", "", Ann);
+        var before = Snapshot();
+        var response = await SendAsync("Site1", "DELETE /v1/keys/main", "", Bob);
+        Assert.Equal("", ChangesSince(before));
+        Assert.Contains("was forwarded to Site2", response.Content, StringComparison.Ordinal);
+
+        _sites["Site1"].Services["shop"] = _shops["Site1"].RespondAsync;
+        await _sites.UntilAsync("Site1 has the change", () => _shops["Site1"].Things["ann/v1/keys/main"].ContainsKey("price"));
+        await SimulatedTime.PassAsync(_sites.Time, 1_000, 50);
+        before = Snapshot();
+        await SendAsync("Site1", "DELETE /v1/keys/main", "", Bob);
+        Assert.Equal("Site1 -bob/v1/keys/main", ChangesSince(before));
+    }
+
     private async Task ArrangeAsync(GuardCase row, Column column)
     {
         var given = await SendAsync("Site1", row.Given, column.Scope, row.GivenHeader);
