@@ -6,15 +6,17 @@
 #
 # scripts/check-image carries these steps out in a root file system where no image registry can be reached.
 
-FROM mcr.microsoft.com/dotnet/sdk:10.0-noble AS build
+# The SDK's own image has a newer C library than the kept stage: what is linked there may not run here.
+FROM debian:13-slim AS build
 RUN apt-get update \
- && apt-get install -y --no-install-recommends clang zlib1g-dev binutils \
+ && apt-get install -y --no-install-recommends clang zlib1g-dev binutils ca-certificates \
  && rm -rf /var/lib/apt/lists/*
+COPY --from=mcr.microsoft.com/dotnet/sdk:11.0 /usr/share/dotnet /usr/share/dotnet
+ENV PATH=/usr/share/dotnet:$PATH DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
 WORKDIR /src
 COPY . .
 RUN scripts/publish
 
-# Debian 12's C library is older than the build stage's: what is built there would not run here the other way round.
 FROM debian:13-slim
 RUN apt-get update \
  && apt-get install -y --no-install-recommends nats-server ca-certificates \

@@ -6,10 +6,10 @@
   <!-- Keys and values of the table are bytes: no object is serialized. The serializer for objects is not safe under Native AOT. -->
   <assembly fullname="FASTER.core">
     <type fullname="FASTER.core.ObjectSerializer">
-      <method signature="System.Func`1&lt;FASTER.core.IObjectSerializer`1&lt;&gt;&gt; Get`1()" body="remove" />
+      <method signature="System.Func`1&lt;FASTER.core.IObjectSerializer`1&lt;T&gt;&gt; Get`1()" body="remove" />
     </type>
     <type fullname="FASTER.core.GenericAllocator`2">
-      <method signature="System.Void .ctor(FASTER.core.LogSettings,FASTER.core.SerializerSettings`2&lt;,&gt;,FASTER.core.IFasterEqualityComparer`1&lt;&gt;,System.Action`2&lt;System.Int64,System.Int64&gt;,FASTER.core.LightEpoch,System.Action`1&lt;FASTER.core.CommitInfo&gt;,Microsoft.Extensions.Logging.ILogger)" body="remove" />
+      <method signature="System.Void .ctor(FASTER.core.LogSettings,FASTER.core.SerializerSettings`2&lt;Key,Value&gt;,FASTER.core.IFasterEqualityComparer`1&lt;Key&gt;,System.Action`2&lt;System.Int64,System.Int64&gt;,FASTER.core.LightEpoch,System.Action`1&lt;FASTER.core.CommitInfo&gt;,Microsoft.Extensions.Logging.ILogger)" body="remove" />
     </type>
   </assembly>
   <!-- Nothing that a certificate names is downloaded, whoever verifies it: a chain is what the other side sends, and what is trusted. -->

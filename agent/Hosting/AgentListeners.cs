@@ -10,6 +10,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto.Scopes;
 
@@ -92,7 +93,7 @@ internal sealed class AgentListeners(
         foreach (var listener in serving) listener.StopAccepting();
         foreach (var connection in _inbound.Keys) connection.Drain();
         var drained = Task.WhenAll([.. serving.Select(listener => listener.DrainedAsync()), .. _inbound.Values]);
-        await Task.WhenAny(drained, Task.Delay(TimeSpan.FromMilliseconds(DrainTimeMaxMs), context.Time));
+        await drained.EndsWithinAsync(TimeSpan.FromMilliseconds(DrainTimeMaxMs), context.Time);
     }
 
     /// <summary>Closes the listeners, and ends what other sites still ask.</summary>

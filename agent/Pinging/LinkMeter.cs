@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 
@@ -130,7 +131,7 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
     private async Task<bool> IsQueuedAsync(string site, Task body, TimeSpan roundTrip)
     {
         var (calls, late) = (0, 0);
-        while (await Task.WhenAny(body, Task.Delay(TimeSpan.FromMilliseconds(PingBodyTimeMs), time)) != body)
+        while (!await body.EndsWithinAsync(TimeSpan.FromMilliseconds(PingBodyTimeMs), time))
         {
             var begun = time.GetTimestamp();
             await SendAsync(site, new(0));

@@ -8,7 +8,7 @@ namespace Cheops.Proto.Operations;
 /// <summary>The Castagnoli checksum (RFC 3720, appendix B.4).</summary>
 public static class Crc32C
 {
-    // The x64 executable is compiled for processors without the instruction, where the framework takes one byte after the other.
+    // The instruction is optional on arm64. Without it the framework takes one byte after the other.
     private static readonly uint[]? Slices = Sse42.IsSupported || Crc32.IsSupported ? null : MakeSlices();
 
     /// <summary>The checksum of some bytes.</summary>

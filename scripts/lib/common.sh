@@ -32,7 +32,7 @@ dotnet_root() { dirname "$(realpath "$(command -v dotnet)")"; }
 built() {
   local folder=tests/$1 name=Cheops.Tests.$1 file=Cheops.Tests.$1.dll
   if [ "$1" = agent ]; then folder=agent name=Cheops.Agent file=cheops; fi
-  if [ -n "${CHEOPS_ARTIFACTS:-}" ]; then echo "$CHEOPS_ARTIFACTS/bin/$name/release/$file"; else echo "$PWD/$folder/bin/Release/net10.0/$file"; fi
+  if [ -n "${CHEOPS_ARTIFACTS:-}" ]; then echo "$CHEOPS_ARTIFACTS/bin/$name/release/$file"; else echo "$PWD/$folder/bin/Release/net11.0/$file"; fi
 }
 
 # missing_packages PACKAGE…: those that are not installed, one a line.

@@ -113,7 +113,7 @@ internal sealed partial class Workshop : IDisposable
             : "90s";
 
     private string OutputOf(string project, bool isPrepared) =>
-        Path.Combine(_root, "tests", project, "bin", "Release", isPrepared ? "prepared" : "net10.0");
+        Path.Combine(_root, "tests", project, "bin", "Release", isPrepared ? "prepared" : "net11.0");
 
     // Null for the code: it took too long.
     private static (int? Code, string Output) Run(ProcessStartInfo start)

@@ -62,7 +62,7 @@ public sealed class DemoTests : IAsyncLifetime
     }
 
     private static string[] NamesIn(string list) =>
-        [.. JsonDocument.Parse(list).RootElement.EnumerateArray().Select(item => item.GetProperty("name").GetString()!).Order()];
+        [.. JsonElement.Parse(list).EnumerateArray().Select(item => item.GetProperty("name").GetString()!).Order()];
 
     private static async Task NothingRunsAsync()
     {

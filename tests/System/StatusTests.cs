@@ -119,7 +119,7 @@ public sealed class StatusTests
     }
 
     private static async Task<string[]> EventsAsync(Site site) =>
-        JsonDocument.Parse((await site.CheopsAsync("status", "-o", "json")).Output).RootElement.TryGetProperty("events", out var events)
+        JsonElement.Parse((await site.CheopsAsync("status", "-o", "json")).Output).TryGetProperty("events", out var events)
             ? [.. events.EnumerateArray().Select(static one => $"{one.GetProperty("name")}")]
             : [];
 

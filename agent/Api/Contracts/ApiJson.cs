@@ -48,7 +48,7 @@ internal static class ApiJson
     {
         try
         {
-            return (T?)JsonSerializer.Deserialize(text, Options.GetTypeInfo(typeof(T)));
+            return JsonSerializer.Deserialize(text, Options.GetTypeInfo<T>());
         }
         catch (JsonException)
         {

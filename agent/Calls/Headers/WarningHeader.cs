@@ -49,7 +49,7 @@ internal static class WarningHeader
         foreach (var rune in text.EnumerateRunes())
         {
             if (rune.Value is '"' or '\\') quoted.Append('\\');
-            quoted.Append(rune.ToString());
+            quoted.Append(rune);
             if (quoted.Length <= WarningLengthMax - cutMark.Length) cutAt = quoted.Length;
             if (quoted.Length > WarningLengthMax) return $"299 {agent} \"{quoted.ToString(0, cutAt)}{cutMark}\"";
         }

@@ -5,6 +5,7 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Observed;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Cheops.Agent.Trying;
 using Cheops.Proto;
 using Cheops.Proto.Scopes;
@@ -79,7 +80,7 @@ internal static class TryCommand
         var running = RunCommand.RunAsChildAsync(invocation, scope.ToString());
         try
         {
-            while (await Task.WhenAny(running, Task.Delay(TimeSpan.FromMilliseconds(AskEveryMs), invocation.Context.Time)) != running)
+            while (!await running.EndsWithinAsync(TimeSpan.FromMilliseconds(AskEveryMs), invocation.Context.Time))
             {
                 if (await client.PostAsync(path) is { Status: 200 } news) report.Print(news.Read<TryResponse>().Requests);
             }

@@ -10,7 +10,6 @@ namespace Cheops.Agent.Translation.Json;
 internal static class JsonText
 {
     /// <summary>The offset of the first quote, backslash or control character, which a string must escape; -1 for none.</summary>
-    /// <remarks>It avoids <see cref="SearchValues"/>, which test one byte at a time on x64 (Substitutions.x64.xml).</remarks>
     public static int IndexOfSpecial(ReadOnlySpan<byte> text)
     {
         var sign = text.IndexOfAny((byte)'"', (byte)'\\');

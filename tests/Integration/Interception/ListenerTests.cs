@@ -5,6 +5,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Microsoft.Extensions.Time.Testing;
@@ -136,7 +137,7 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
         var passed = 0;
         for (; !closing.IsCompleted && passed < atMostMs; passed += Bounds.DeadlineSweepMs)
         {
-            await Task.WhenAny(closing, Task.Delay(2));
+            await closing.EndsWithinAsync(TimeSpan.FromMilliseconds(2), TimeProvider.System);
             _time.Advance(TimeSpan.FromMilliseconds(Bounds.DeadlineSweepMs));
         }
 

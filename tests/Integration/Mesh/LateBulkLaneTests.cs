@@ -2,6 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
+using Cheops.Agent.Support;
 
 namespace Cheops.Tests.Integration.Mesh;
 
@@ -29,7 +30,7 @@ public sealed class LateBulkLaneTests : IDisposable
         await LinkPairs.UpAsync(two.Node);
 
         var echoed = MeshContract.RoundTripAsync(one.Node, "Site2", 300_000);
-        await Task.WhenAny(echoed, Task.Delay(100));
+        await echoed.EndsWithinAsync(TimeSpan.FromMilliseconds(100), TimeProvider.System);
         _bulkMayPass.SetResult();
         Assert.True(await echoed);
     }

@@ -88,7 +88,7 @@ public sealed partial class ReplicationJudgeTests : IReplicationTruth
     private string[] Lies(Func<ReplicationJudge, ToldReplication, IEnumerable<string>> judge)
     {
         var lists = new[] { _groups, _replicants, _operations }
-            .Select(one => JsonDocument.Parse($"[{string.Join(',', one.Select(told => told.ToJsonString()))}]").RootElement).ToArray();
+            .Select(one => JsonElement.Parse($"[{string.Join(',', one.Select(told => told.ToJsonString()))}]")).ToArray();
         foreach (var list in new[] { _groups, _replicants, _operations }) list.Clear();
         return [.. judge(new ReplicationJudge(this), new ToldReplication("A", lists[0], lists[1], lists[2]))];
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Support;
 using Cheops.Tests.Simulation.Worlds;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -23,7 +24,7 @@ internal static class Commands
     {
         var parameters = query.ToImmutableDictionary(one => one.Name, one => one.Value);
         var asked = world.SiteNamed(site).AskApiAsync(new(HttpMethod.Post, Api + route, parameters, MayChange: true));
-        var answer = await Task.WhenAny(asked, Task.Delay(AnswerMax, world.Clock)) == asked ? await asked : null;
+        var answer = await asked.EndsWithinAsync(AnswerMax, world.Clock) ? await asked : null;
         var body = answer is null ? null : JsonNode.Parse(Encoding.UTF8.GetString(answer.Body.Span));
         world.Tell(site, about, $"a person says {route} {string.Join(' ', query)}: {answer?.Status} {body?.ToJsonString()}");
         return (answer?.Status ?? 0, body);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Support;
 using Cheops.Tests.Simulation.Coverage;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -136,7 +137,7 @@ internal sealed class Disasters(World world)
         foreach (var site in world.Present)
         {
             var asked = site.AskApiAsync(new(HttpMethod.Post, path, ImmutableDictionary<string, string>.Empty, MayChange: true));
-            var answer = await Task.WhenAny(asked, Task.Delay(AnswerMax, world.Clock)) == asked ? await asked : null;
+            var answer = await asked.EndsWithinAsync(AnswerMax, world.Clock) ? await asked : null;
             var isDone = answer is { Status: 200 } && (bool)JsonNode.Parse(answer.Body.Span)!["done"]!;
             world.Tell(site.Name, null, $"a person removes {gone}: {answer?.Status}, {(isDone ? "done" : "not done")}");
             if (!isDone) return false;

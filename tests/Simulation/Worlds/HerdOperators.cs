@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Support;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Coverage;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -90,7 +91,7 @@ internal sealed class HerdOperators(World world, Farms farms)
         var asked = site.AskApiAsync(new ApiRequest(
             HttpMethod.Post, $"/_cheops/v1/replicants/{Uri.EscapeDataString($"{Farms.Herds}/{step.Herd}")}/{what}",
             query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true));
-        var answer = await Task.WhenAny(asked, Task.Delay(AnswerMax, world.Clock)) == asked ? await asked : null;
+        var answer = await asked.EndsWithinAsync(AnswerMax, world.Clock) ? await asked : null;
         world.Tell(site.Name, step.Herd, $"the operator of {step.Herd} is told "
             + (answer is null
                 ? "nothing"

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Agent.Support;
 using Cheops.Tests.Simulation.Coverage;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -107,7 +108,7 @@ internal sealed class Operators(World world, IReadOnlyCollection<Site> sites)
     private async Task<ApiAnswer?> AskAsync(Site site, ApiRequest request)
     {
         var asked = site.AskApiAsync(request);
-        return await Task.WhenAny(asked, Task.Delay(AnswerMax, world.Clock)) == asked ? await asked : null;
+        return await asked.EndsWithinAsync(AnswerMax, world.Clock) ? await asked : null;
     }
 
     private async Task RemoveAsync(string gone)

@@ -103,7 +103,7 @@ public sealed partial class KubernetesReplicationTests
     public async Task AProtobufCreateIsAtBothSites()
     {
         var answer = await PostInProtobufAsync(ConfigMapInProtobuf("binary", ""), "/api/v1/namespaces/default/configmaps");
-        Assert.Equal("binary", JsonDocument.Parse(answer).RootElement.GetProperty("metadata").GetProperty("name").GetString());
+        Assert.Equal("binary", JsonElement.Parse(answer).GetProperty("metadata").GetProperty("name").GetString());
         foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "configmap", "binary", "{.data.value}", "1");
 
         // So does kubectl, since 1.32.
@@ -122,7 +122,7 @@ public sealed partial class KubernetesReplicationTests
         var answer = await PostInProtobufAsync(ConfigMapInProtobuf("", "made-"), "/api/v1/namespaces/default/configmaps");
         string[] names =
             [made.Output.Trim().Split('/')[1],
-                JsonDocument.Parse(answer).RootElement.GetProperty("metadata").GetProperty("name").GetString()!];
+                JsonElement.Parse(answer).GetProperty("metadata").GetProperty("name").GetString()!];
         foreach (var name in names)
         {
             Assert.StartsWith("made-", name, StringComparison.Ordinal);

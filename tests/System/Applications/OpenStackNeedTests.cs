@@ -133,7 +133,7 @@ public sealed partial class OpenStackTests
     {
         sites.Signal(2, "nova", Daemon.SigStop);
         var asking = ask();
-        await Task.WhenAny(asking, Task.Delay(Timeouts.ProbeTimeMaxMs + Slack.Ms + 500));
+        await asking.EndsWithinAsync(TimeSpan.FromMilliseconds(Timeouts.ProbeTimeMaxMs + Slack.Ms + 500), TimeProvider.System);
         sites.Signal(2, "nova", Daemon.SigCont);
         await asking;
     }

@@ -55,7 +55,7 @@ public sealed class AlertmanagerTests(AlertmanagerServers servers) : IAsyncLifet
         await AmtoolAsync(2, "", "alert", "add", "alertname=own", _job);
         await Wait.UntilAsync("each site lists its alerts", async () =>
         {
-            var alerts = JsonDocument.Parse(await AmtoolAsync(1, Everywhere, "alert", "query", "--output", "json", _job)).RootElement;
+            var alerts = JsonElement.Parse(await AmtoolAsync(1, Everywhere, "alert", "query", "--output", "json", _job));
             var names = alerts.EnumerateArray().Select(alert => alert.GetProperty("labels").GetProperty("alertname").GetString());
             return string.Join(' ', names.Order(StringComparer.Ordinal)) == "own shared shared";
         });

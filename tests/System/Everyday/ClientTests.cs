@@ -125,8 +125,8 @@ public sealed class AlertmanagerDocumentTests
     {
         var inferred = (await Inferred.KindsAsync(DocumentIn(await File.ReadAllBytesAsync("/usr/bin/prometheus-alertmanager"))))
             .GetProperty("silences");
-        var builtIn = JsonDocument.Parse((await Commands.RunAsync([Places.Cheops, "profile", "show", "alertmanager"])).Succeeded().Output)
-            .RootElement.GetProperty("services").GetProperty("alertmanager").GetProperty("resources").GetProperty("silences");
+        var builtIn = JsonElement.Parse((await Commands.RunAsync([Places.Cheops, "profile", "show", "alertmanager"])).Succeeded().Output)
+            .GetProperty("services").GetProperty("alertmanager").GetProperty("resources").GetProperty("silences");
 
         foreach (var member in (string[])["collection", "item", "id", "newId", "idShape"])
             Assert.Equal(builtIn.Text(member), inferred.Text(member));
@@ -149,6 +149,6 @@ internal static class Inferred
         var inferred = await Commands.RunAsync([Places.Cheops, "profile", "infer", "-", "-s", "x"], input: document);
         var profile = inferred.Succeeded().Output;
         (await Commands.RunAsync([Places.Cheops, "profile", "check", "/dev/stdin"], input: profile)).Succeeded();
-        return JsonDocument.Parse(profile).RootElement.GetProperty("services").GetProperty("x").GetProperty("resources");
+        return JsonElement.Parse(profile).GetProperty("services").GetProperty("x").GetProperty("resources");
     }
 }

@@ -12,7 +12,7 @@ internal sealed record Answer(int Status, string Body, IReadOnlyDictionary<strin
 
     public string? Plan => Fields.GetValueOrDefault("Cheops-Plan");
 
-    public JsonElement Json => JsonDocument.Parse(Body).RootElement;
+    public JsonElement Json => JsonElement.Parse(Body);
 
     /// <summary>The type of the error, without the prefix that all have.</summary>
     public string ErrorType => Json.GetProperty("type").GetString()!.Split(':')[^1];

@@ -22,7 +22,7 @@ internal sealed record Ran(int ExitCode, string Output, string Error)
     /// <summary>The names of the alerts that <c>cheops status -o json</c> has printed.</summary>
     public string[] Alerts() =>
     [
-        .. JsonDocument.Parse(Output).RootElement.GetProperty("alerts").EnumerateArray()
+        .. JsonElement.Parse(Output).GetProperty("alerts").EnumerateArray()
             .Select(static alert => alert.GetProperty("name").GetString()!).Distinct(),
     ];
 }

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
+using Cheops.Agent.Support;
 
 namespace Cheops.Tests.System.Harness;
 
@@ -48,7 +49,7 @@ internal sealed class RestService : IAsyncDisposable
         foreach (var socket in _connections.Keys) socket.Close(0);
 
         // A handler that waits for a test that failed does not hold the others back.
-        await Task.WhenAny(Task.WhenAll(_connections.Values), Task.Delay(TimeSpan.FromSeconds(5)));
+        await Task.WhenAll(_connections.Values).EndsWithinAsync(TimeSpan.FromSeconds(5), TimeProvider.System);
     }
 
     private async Task AcceptAsync()

@@ -177,7 +177,7 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
             $"{Name} has {alert}",
             async () => (status = await CheopsAsync("status", "-o", "json")).Alerts().Contains(alert),
             more: () => status!.All);
-        var commands = JsonDocument.Parse(status!.Output).RootElement.GetProperty("alerts").EnumerateArray()
+        var commands = JsonElement.Parse(status!.Output).GetProperty("alerts").EnumerateArray()
             .First(one => one.GetProperty("name").ValueEquals(alert)).GetProperty("commands");
         var printed = "";
         foreach (var command in commands.EnumerateArray())

@@ -159,6 +159,6 @@ public sealed class CommandTests
     private static IReadOnlyList<JsonElement> Documents(Daemon watch)
     {
         var texts = watch.Log.Split("\n}\n", StringSplitOptions.None)[..^1];
-        return [.. texts.Select(text => JsonDocument.Parse($"{text}\n}}").RootElement)];
+        return [.. texts.Select(text => JsonElement.Parse($"{text}\n}}"))];
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using Cheops.Agent.Support;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Replication;
@@ -82,7 +83,7 @@ public sealed class MovingTests
             ]);
 
             // At another moment of the move each time.
-            await Task.WhenAny(moving, Task.Delay(40 * round));
+            await moving.EndsWithinAsync(TimeSpan.FromMilliseconds(40 * round), TimeProvider.System);
             await sites.Mesh[killed].KillAsync();
             await sites.Mesh[killed].StartAsync();
             await moving;

@@ -329,7 +329,7 @@ public sealed class NarrowingTests : IAsyncDisposable
         Assert.Equal(["0"], sites.Of(1).ValuesOf("kept"));
         Assert.DoesNotContain(sites.Of(1).Things, thing => thing.Key == "late");
         var listed = (await sites.Mesh[1].CheopsAsync("replicants", "--output", "json")).Succeeded().Output;
-        Assert.Equal(id, Assert.Single(JsonDocument.Parse(listed).RootElement.GetProperty("replicants").EnumerateArray())
+        Assert.Equal(id, Assert.Single(JsonElement.Parse(listed).GetProperty("replicants").EnumerateArray())
             .GetProperty("metaId").GetString());
 
         sites.Mesh[1].Reload("CHEOPS_ALLOW_NUMBERS", null);

@@ -79,8 +79,8 @@ public sealed class ReferenceTests : IAsyncLifetime
         {
             await Wait.UntilAsync(
                 $"no operation is open at Site{site}",
-                async () => JsonDocument.Parse(await _mesh[site].Api.GetStringAsync($"{_mesh[site].ApiUrl}/_cheops/v1/operations"))
-                    .RootElement.GetProperty("operations").GetArrayLength() == 0,
+                async () => JsonElement.Parse(await _mesh[site].Api.GetStringAsync($"{_mesh[site].ApiUrl}/_cheops/v1/operations"))
+                    .GetProperty("operations").GetArrayLength() == 0,
                 more: _mesh.Logs);
         }
     }

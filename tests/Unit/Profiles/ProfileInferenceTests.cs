@@ -31,7 +31,7 @@ public sealed class ProfileInferenceTests
         """;
 
     private static JsonElement Resources(string json) =>
-        JsonDocument.Parse(json).RootElement.GetProperty("services").GetProperty("shop").GetProperty("resources");
+        JsonElement.Parse(json).GetProperty("services").GetProperty("shop").GetProperty("resources");
 
     [Fact]
     public void Collections_ids_actions_and_site_specific_fields_are_told_from_the_paths_and_schemas()

@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Dashboard;
+using Cheops.Agent.Support;
 using Cheops.Tests.Unit.Architecture;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -92,8 +93,12 @@ public sealed class OpenApiTests
         var answering = agent.Api.AnswerAsync(method, Encoding.ASCII.GetBytes(target), mayChange: true).AsTask();
 
         // The take of a fleet waits ten heartbeats for a neighbour.
-        while (target.Contains("/take", StringComparison.Ordinal) && await Task.WhenAny(answering, Task.Delay(1)) != answering)
+        while (target.Contains("/take", StringComparison.Ordinal)
+            && !await answering.EndsWithinAsync(TimeSpan.FromMilliseconds(1), TimeProvider.System))
+        {
             agent.Time.Advance(TimeSpan.FromMilliseconds(Proto.Bounds.HeartbeatMs));
+        }
+
         return ApiConformance.Checked(method, target, await answering.WaitAsync(TimeSpan.FromMinutes(3)));
     }
 }

@@ -61,7 +61,7 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
         var made = await AskAsync(site, "shop", "POST", Things, scope + Json, """{"value":"made"}""");
         Assert.Equal("201", Status(made));
         await QuietAsync();
-        return $"{Things}/{JsonDocument.Parse(made.Body).RootElement.GetProperty("id").GetInt64().ToString(CultureInfo.InvariantCulture)}";
+        return $"{Things}/{JsonElement.Parse(made.Body).GetProperty("id").GetInt64().ToString(CultureInfo.InvariantCulture)}";
     }
 
     private Task QuietAsync() => _sites.UntilAsync(
@@ -344,10 +344,10 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
 
         private string Answer(string method, string path, string body)
         {
-            if (method == "POST" && path is Pods or Things) return Make(path, JsonDocument.Parse(body).RootElement);
+            if (method == "POST" && path is Pods or Things) return Make(path, JsonElement.Parse(body));
             if (!_values.TryGetValue(path, out var value)) return SimulatedSites.Answer(404, NotThere, Json);
             if (method == "DELETE") _values.Remove(path);
-            if (method is "PUT" or "PATCH") _values[path] = value = JsonDocument.Parse(body).RootElement.GetProperty("value").GetString()!;
+            if (method is "PUT" or "PATCH") _values[path] = value = JsonElement.Parse(body).GetProperty("value").GetString()!;
             return SimulatedSites.Answer(200, Text(path, value), Json);
         }
 

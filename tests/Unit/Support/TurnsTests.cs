@@ -32,7 +32,7 @@ public sealed class TurnsTests
 
         await cancellation.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => cancelled);
-        Assert.NotSame(last, await Task.WhenAny(last, Task.Delay(50)));
+        Assert.False(await last.EndsWithinAsync(TimeSpan.FromMilliseconds(50), TimeProvider.System));
 
         holder.Dispose();
         (await last).Dispose();
