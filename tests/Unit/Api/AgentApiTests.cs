@@ -55,7 +55,7 @@ public sealed class AgentApiTests
             new SiteStatus { Name = "Site1", IsSelf = true, State = SiteState.Up },
             new SiteStatus
             {
-                Name = "Site2", State = SiteState.Up, HeardAt = Now.AddSeconds(-1.5), RoundTrip = TimeSpan.FromMilliseconds(12.3456),
+                Name = "Site2", State = SiteState.Up, HeardAt = Now.AddSeconds(-1.5), RoundTrip = TimeSpan.FromTicks(123_456),
                 RoundTripAt = Now.AddSeconds(-2),
                 Services = ImmutableDictionary<string, string>.Empty.Add("glance", "2.0"), AgentVersion = "0.1.0",
             },
