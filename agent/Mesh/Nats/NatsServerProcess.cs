@@ -64,6 +64,9 @@ internal sealed partial class NatsServerProcess : IDisposable
     private TimeSpan _quietUntil;
     private readonly TaskCompletionSource _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Process? _process;
+
+    // Other threads use the process under this lock, so that its own thread cannot dispose of it meanwhile.
+    private readonly Lock _killing = new();
     private volatile TaskCompletionSource? _reloaded;
     private volatile string? _leafPort;
     private volatile string? _file;
@@ -292,19 +295,26 @@ internal sealed partial class NatsServerProcess : IDisposable
         if (NatsConfiguration.NeedsNoLookup(_addresses.In(_options))) start.Environment["RES_OPTIONS"] = "attempts:0";
         using var process = Process.Start(start) ?? throw new IOException("setpriv could not be started");
         process.StandardInput.Close();
-        _process = process;
-        ProcessId = process.Id;
+        lock (_killing) _process = process;
+        try
+        {
+            ProcessId = process.Id;
 
-        // A restart may have been asked for while there was no process to end.
-        if (_stopping.IsSet || _restarting) process.Kill();
-        Starts++;
-        _log($"nats-server started (process {process.Id})", false);
-        _firstStart.TrySetResult();
+            // A restart may have been asked for while there was no process to end.
+            if (_stopping.IsSet || _restarting) process.Kill();
+            Starts++;
+            _log($"nats-server started (process {process.Id})", false);
+            _firstStart.TrySetResult();
 
-        // Reading to the end is how this thread waits: the stream ends with the process.
-        while (process.StandardError.ReadLine() is { } line) Forward(line);
-        process.WaitForExit();
-        _process = null;
+            // Reading to the end is how this thread waits: the stream ends with the process.
+            while (process.StandardError.ReadLine() is { } line) Forward(line);
+            process.WaitForExit();
+        }
+        finally
+        {
+            lock (_killing) _process = null;
+        }
+
         ProcessId = null;
         _reloaded?.TrySetResult();
         if (_restarting) _log("restarting nats-server with its new configuration", false);
@@ -406,14 +416,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     public void Restart()
     {
         _restarting = true;
-        try
-        {
-            _process?.Kill();
-        }
-        catch (InvalidOperationException)
-        {
-            // It has ended, and is started with the configuration as it is now.
-        }
+        lock (_killing) _process?.Kill();
     }
 
     /// <summary>
@@ -459,17 +462,10 @@ internal sealed partial class NatsServerProcess : IDisposable
     {
         _stopping.Set();
         _ending.Cancel();
-        try
+        lock (_killing)
         {
-            if (_process is { } process)
-            {
-                process.Kill();
-                process.WaitForExit(2000);
-            }
-        }
-        catch (InvalidOperationException)
-        {
-            // It ended by itself meanwhile.
+            _process?.Kill();
+            _process?.WaitForExit(2000);
         }
 
         lock (_writing) _folder.Release();
