@@ -76,7 +76,7 @@ internal sealed class TlsTransport : ByteTransport
     }
 
     private static IOException Failed(Exception e) =>
-        e is AuthenticationException ? new IOException($"TLS: {e.Message} {e.InnerException?.Message}".TrimEnd(), e)
+        e is AuthenticationException ? new IOException($"TLS: {e.GetBaseException().Message}", e)
         : new IOException($"TLS: the handshake was broken off: {e.Message}", e);
 
     public override bool IsQuiet => _transport.IsQuiet;

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Security.Authentication;
 
 namespace Cheops.Agent.Mesh.Nats;
 
@@ -38,7 +39,8 @@ internal sealed class DialNews(Action<string> warn)
     {
         var isAway = error is SocketException or OperationCanceledException || error.InnerException is SocketException;
         if (isAway && _wasReached) return;
-        Tell($"{dial.Peer.Site} ({address}): {(error is OperationCanceledException ? "timed out" : error.Message)}");
+        var cause = error is AuthenticationException ? error.GetBaseException() : error;
+        Tell($"{dial.Peer.Site} ({address}): {(error is OperationCanceledException ? "timed out" : cause.Message)}");
     }
 
     /// <summary>A connection has ended.</summary>

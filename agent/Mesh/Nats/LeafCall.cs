@@ -123,7 +123,7 @@ internal sealed class LeafCall : IAsyncDisposable
         {
             throw isOther
                 ? new LeafException(LeafFailure.WrongSite, $"{_address}: another site listens there", e)
-                : new LeafException(LeafFailure.Refused, $"{_address}: {e.Message}", e);
+                : new LeafException(LeafFailure.Refused, $"{_address}: {e.GetBaseException().Message}", e);
         }
 
         // An account takes a server of one name but once. TLS 1.3 tells that a certificate is refused only after the handshake.

@@ -1,7 +1,10 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Transport;
 using Microsoft.Extensions.Time.Testing;
 
@@ -129,6 +132,35 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
         };
         var refused = await Assert.ThrowsAnyAsync<IOException>(() => WithServerCertificateAsync(certificate));
         Assert.StartsWith("TLS: ", refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_side_that_refuses_a_certificate_says_why()
+    {
+        var (left, right) = MemoryTransport.TransportPair();
+        var serving = TlsTransport.ServeAsync(right, TlsOptions.ForServer(authority.ServerIdentity, clientCa: null), default).AsTask();
+        var dialing = TlsTransport.DialAsync(left, TlsOptions.ForClient("elsewhere", authority.Certificates, own: null), default).AsTask();
+        var ofClient = await Assert.ThrowsAsync<IOException>(() => dialing.WaitAsync(Wait.Max));
+        Assert.Equal("TLS: The remote certificate is invalid: RemoteCertificateNameMismatch", ofClient.Message);
+        Assert.NotNull(TlsOptions.RefusalIn(ofClient));
+
+        List<string> logged = [];
+        var dial = new LeafDial(new MeshOptions { Site = "Site1", Peers = [], Directory = "" }, new MeshPeer("Site2", "elsewhere", 7422));
+        new DialNews(logged.Add).Failed(dial, "elsewhere:7422", ofClient.InnerException!);
+        Assert.EndsWith("RemoteCertificateNameMismatch", Assert.Single(logged), StringComparison.Ordinal);
+
+        var ofServer = await Assert.ThrowsAsync<IOException>(() => serving.WaitAsync(Wait.Max));
+        Assert.Null(TlsOptions.RefusalIn(ofServer));
+    }
+
+    [Fact]
+    public async Task A_resumed_session_is_no_way_around_a_withdrawn_authority()
+    {
+        var client = TlsOptions.ForClient("localhost", authority.Certificates, Issue(CertificateUse.Client, "CN=alice"));
+        var identity = authority.ServerIdentity;
+        var (first, _) = await ShakeAsync(client, TlsOptions.ForServer(identity, authority.Certificates));
+        await first.DisposeAsync();
+        await Assert.ThrowsAnyAsync<IOException>(() => ShakeAsync(client, TlsOptions.ForServer(identity, other.Certificates)));
     }
 
     [Fact]
@@ -290,6 +322,8 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
 public sealed class OtherAuthority : IDisposable
 {
     private readonly TestAuthority _authority = new();
+
+    public X509Certificate2Collection Certificates => _authority.Certificates;
 
     public (string Certificate, string Key) Issue(CertificateUse use, string subject) => _authority.Issue(use, subject);
 

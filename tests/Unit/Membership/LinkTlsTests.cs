@@ -66,6 +66,17 @@ public sealed class LinkTlsTests : IDisposable
     }
 
     [Fact]
+    public async Task A_caller_that_shows_no_certificate_is_refused()
+    {
+        var (near, far) = MemoryTransport.TransportPair();
+        var answering = Answering(Called);
+        var answer = LinkTls.SecureAsync(far, () => new(LinkTls.IdentityOf(answering, NameOf(Caller))), calls: false, default).AsTask();
+        var (_, authorities, name) = LinkTls.IdentityOf(Calling(by: Called, who: Caller), NameOf(Called));
+        using var caller = await TlsTransport.DialAsync(near, TlsOptions.ForClient(name, authorities, own: null), default);
+        await Assert.ThrowsAsync<IOException>(() => answer);
+    }
+
+    [Fact]
     public async Task Without_a_certificate_nothing_is_said()
     {
         var (near, far) = MemoryTransport.TransportPair();
