@@ -13,6 +13,13 @@ internal sealed class Hold
     /// <param name="isExecuted">Whether it is executed, and only its answer held; else it is never executed.</param>
     public Hold(NumbersService service, bool isExecuted) => service.Behaviour = async (call, execute) =>
     {
+        // A probe is no change.
+        if (call.Method == "HEAD")
+        {
+            await call.AnswerAsync(404);
+            return;
+        }
+
         service.Behaviour = null;
         var (status, body) = isExecuted ? execute() : (503, "{}");
         _arrived.SetResult();

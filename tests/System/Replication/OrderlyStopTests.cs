@@ -22,7 +22,8 @@ public sealed class OrderlyStopTests
         var repetitions = 0;
         sites.Of(3).Behaviour = (call, execute) =>
         {
-            Interlocked.Increment(ref repetitions);
+            // The held response takes a second, after which the agent probes the service.
+            if (call.Target != "/" || call.Method != "HEAD") Interlocked.Increment(ref repetitions);
             var (status, body) = execute();
             return call.AnswerJsonAsync(status, body);
         };
