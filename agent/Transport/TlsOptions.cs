@@ -42,9 +42,9 @@ internal static class TlsOptions
                 ca is null ? null : (_, presented, sent, errors) => IsServerOf(presented, sent, errors, ca),
         };
 
-    /// <summary>Why this side has refused the peer's certificate; null if the handshake has failed for another reason.</summary>
+    /// <summary>Whether a handshake has failed because this side has refused the peer's certificate.</summary>
     /// <remarks>SslStream wraps what a callback throws. The errors of the peer and the connection have causes of other types.</remarks>
-    public static string? RefusalIn(Exception failure) => (failure.GetBaseException() as AuthenticationException)?.Message;
+    public static bool IsOwnRefusal(Exception failure) => failure.GetBaseException() is AuthenticationException;
 
     // It throws, since SslStream would say of a refusal only that a callback has made it.
     private static bool IsServerOf(X509Certificate? presented, X509Chain? sent, SslPolicyErrors errors, X509Certificate2Collection ca)

@@ -123,7 +123,7 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
         }
         catch (Exception e) when (e is AuthenticationException or IOException)
         {
-            var what = TlsOptions.RefusalIn(e) is not null
+            var what = TlsOptions.IsOwnRefusal(e)
                 ? $"shows no valid certificate for {options.TargetHost}"
                 : "aborts the handshake, and may be refusing this site's certificate";
             return new(PingStep.Tls, $"{at} {what} ({e.GetBaseException().Message}). Run 'cheops check' and check the clock at both sites");

@@ -142,7 +142,7 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
         var dialing = TlsTransport.DialAsync(left, TlsOptions.ForClient("elsewhere", authority.Certificates, own: null), default).AsTask();
         var ofClient = await Assert.ThrowsAsync<IOException>(() => dialing.WaitAsync(Wait.Max));
         Assert.Equal("TLS: The remote certificate is invalid: RemoteCertificateNameMismatch", ofClient.Message);
-        Assert.NotNull(TlsOptions.RefusalIn(ofClient));
+        Assert.True(TlsOptions.IsOwnRefusal(ofClient));
 
         List<string> logged = [];
         var dial = new LeafDial(new MeshOptions { Site = "Site1", Peers = [], Directory = "" }, new MeshPeer("Site2", "elsewhere", 7422));
@@ -150,7 +150,7 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
         Assert.EndsWith("RemoteCertificateNameMismatch", Assert.Single(logged), StringComparison.Ordinal);
 
         var ofServer = await Assert.ThrowsAsync<IOException>(() => serving.WaitAsync(Wait.Max));
-        Assert.Null(TlsOptions.RefusalIn(ofServer));
+        Assert.False(TlsOptions.IsOwnRefusal(ofServer));
     }
 
     [Fact]
