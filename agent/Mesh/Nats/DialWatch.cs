@@ -30,17 +30,19 @@ internal sealed class DialWatch
     private const int LostPatienceMs = 2_000, IdlePatienceMs = 5_000;
 
     // The other server may have missed its agent's subscription, or have this connection in an account that nobody uses any more.
-    private static readonly Backoff LonelyPauses = new(2_000, 300_000);
+    private readonly SilenceWatch _agent = new();
 
     private int _reads;
     private int _silentMs;
     private int? _pingLeftMs;
-    private int _lonelyMs;
-    private int _lonelyMaxMs = LonelyPauses.MinMs;
     private bool _wasUp;
 
     /// <summary>Another connection is watched from now on.</summary>
-    public void Begin() => (_reads, _silentMs, _pingLeftMs, _lonelyMs) = (0, 0, null, 0);
+    public void Begin()
+    {
+        (_reads, _silentMs, _pingLeftMs) = (0, 0, null);
+        _agent.Begin();
+    }
 
     /// <summary>Counts a tick of <see cref="Bounds.LinkTickMs"/>.</summary>
     /// <param name="link">The link.</param>
@@ -52,20 +54,12 @@ internal sealed class DialWatch
         var isLost = _wasUp && !link.IsUp;
         _wasUp = link.IsUp;
         if (reads != _reads) (_reads, _silentMs, _pingLeftMs) = (reads, 0, null);
-        if (IsLonely(isHeard, slackMs)) return DialStep.Renew;
+        if (_agent.IsDue(isHeard, slackMs)) return DialStep.Renew;
         _silentMs += Bounds.LinkTickMs;
         _pingLeftMs -= Bounds.LinkTickMs;
         if (_pingLeftMs < 0) return DialStep.Renew;
         if (!isLost && (_pingLeftMs is not null || _silentMs < link.IdleS * 1000)) return DialStep.Wait;
         _pingLeftMs = (isLost ? LostPatienceMs : IdlePatienceMs) + slackMs;
         return DialStep.Ping;
-    }
-
-    private bool IsLonely(bool isHeard, int slackMs)
-    {
-        if (isHeard) (_lonelyMs, _lonelyMaxMs) = (0, LonelyPauses.MinMs);
-        if (isHeard || (_lonelyMs += Bounds.LinkTickMs) <= _lonelyMaxMs + slackMs) return false;
-        (_lonelyMs, _lonelyMaxMs) = (0, LonelyPauses.After(_lonelyMaxMs));
-        return true;
     }
 }

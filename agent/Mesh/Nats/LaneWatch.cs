@@ -11,7 +11,7 @@ namespace Cheops.Agent.Mesh.Nats;
 /// <param name="time">The clock.</param>
 /// <remarks>
 /// The other site finds such a link after about 20 s and restarts its server, then once an hour if that does not help. With
-/// <c>CHEOPS_NATS_URL</c> the log asks for the restart. A link that is dead in both directions is not found.
+/// <c>CHEOPS_NATS_URL</c> the log asks for the restart. A site that hears nothing subscribes again (<see cref="SilenceWatch"/>).
 /// </remarks>
 internal sealed class LaneWatch(Func<Task<bool?>> probe, Action dead, TimeProvider time)
 {

@@ -44,12 +44,14 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     private readonly string _nobody;
     private readonly string _checkReply;
     private readonly BulkProbe _probe;
+    private readonly SilenceWatch _silence = new();
+    private readonly Lock _renewal = new();
 
     // The connection holds its subscriptions weakly: without this they would fall silent at the next collection.
-    // The first of a lane takes its frames.
     private readonly NatsSubscription[][] _subscriptions = [[], []];
     private volatile bool _peerSharesBulk;
     private volatile bool _isCheckMissed;
+    private bool _hasHeard;
     private LaneWatch? _watch;
     private Task _subscribing = Task.CompletedTask;
     private Task _renewing = Task.CompletedTask;
@@ -126,21 +128,50 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
             // An empty message is this site's own (SubscriptionCheck).
             if (payload.IsEmpty) return;
             if (lane != LinkLane.Control || !BulkProbe.AsksToSubscribe(payload.Span)) receive(lane, payload);
-            else if (_renewing.IsCompleted) _renewing = Task.Run(() => SubscribeToBulkAgainAsync(receive));
-            if (lane == LinkLane.Control) _watch?.Heard();
+            else SubscribeAgain(LinkLane.Bulk);
+            if (lane != LinkLane.Control) return;
+            Volatile.Write(ref _hasHeard, true);
+            _watch?.Heard();
         });
 
-    // The old subscription ends first, or the server would take the new one's place at the other site away with it.
-    private async Task SubscribeToBulkAgainAsync(Action<LinkLane, ReadOnlyMemory<byte>> receive)
+    /// <inheritdoc/>
+    /// <remarks>
+    /// A nats-server before 2.9.22 may never tell the other server of a subscription that is made while the two connect. It passes on the
+    /// next one. The other site cannot be relied on to notice: it may be an earlier release, or not hear this site either.
+    /// </remarks>
+    public void Tick(bool isUp, TimeSpan heartbeat)
     {
-        if (Volatile.Read(ref _connections[(int)LinkLane.Bulk]) is not { ConnectionState: NatsConnectionState.Open } connection) return;
-        var subscriptions = _subscriptions[(int)LinkLane.Bulk];
-        await subscriptions[0].UnsubscribeAsync().AsTask().IgnoringErrors();
+        var hasHeard = Interlocked.Exchange(ref _hasHeard, false);
+        if (_silence.IsDue(isUp || hasHeard)) SubscribeAgain(LinkLane.Control, LinkLane.Bulk);
+    }
+
+    private void SubscribeAgain(params LinkLane[] lanes)
+    {
+        lock (_renewal)
+        {
+            if (_renewing.IsCompleted) _renewing = Task.Run(() => Task.WhenAll(lanes.Select(SubscribeAgainAsync)));
+        }
+    }
+
+    private async Task SubscribeAgainAsync(LinkLane lane)
+    {
+        if (Volatile.Read(ref _connections[(int)lane]) is not { ConnectionState: NatsConnectionState.Open } connection) return;
+        var subscriptions = _subscriptions[(int)lane];
+        for (var index = 0; index < subscriptions.Length; index++)
+        {
+            if (subscriptions[index].Subject != NobodySubject) await ReplaceAsync(connection, subscriptions, index);
+        }
+    }
+
+    // The old subscription ends first, or the server would take the new one's place at the other site away with it.
+    private async Task ReplaceAsync(NatsConnection connection, NatsSubscription[] subscriptions, int index)
+    {
+        await subscriptions[index].UnsubscribeAsync().AsTask().IgnoringErrors();
         while (!_stopping.IsCancellationRequested)
         {
             try
             {
-                await connection.AddSubAsync(subscriptions[0] = Received(connection, LinkLane.Bulk, receive), _stopping.Token);
+                await connection.AddSubAsync(subscriptions[index] = subscriptions[index].Copy(), _stopping.Token);
                 return;
             }
             catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException or IOException)
@@ -150,9 +181,11 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         }
     }
 
+    private string NobodySubject => _nobody + ".*";
+
     // The server answers "no responders" to the reply subject of a message that nobody is there to receive.
     private NatsSubscription Nobody(NatsConnection connection, Action<ulong> undeliverable) =>
-        new(connection, _nobody + ".*", (subject, noResponders, _) =>
+        new(connection, NobodySubject, (subject, noResponders, _) =>
         {
             if (!noResponders) return;
             _probe.Missed();

@@ -19,6 +19,9 @@ internal sealed class NatsSubscription(NatsConnection connection, string subject
         set => _hasReceived = value;
     }
 
+    /// <summary>A subscription with the same subject and receiver, which the connection does not have yet.</summary>
+    public NatsSubscription Copy() => new((NatsConnection)Connection, Subject, receive);
+
     private static ReadOnlySpan<byte> NoRespondersHeader => "NATS/1.0 503"u8;
 
     protected override ValueTask ReceiveInternalAsync(

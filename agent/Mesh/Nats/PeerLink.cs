@@ -77,7 +77,11 @@ internal sealed class PeerLink(bool sharesBulk, Func<NatsLinkTransport> makeLoca
     }
 
     /// <inheritdoc/>
-    public void Tick(bool isUp, TimeSpan heartbeat) => _dialed?.Tick(isUp, heartbeat);
+    public void Tick(bool isUp, TimeSpan heartbeat)
+    {
+        _local?.Tick(isUp, heartbeat);
+        _dialed?.Tick(isUp, heartbeat);
+    }
 
     /// <inheritdoc/>
     public ValueTask SendAsync(LinkLane lane, ReadOnlyMemory<byte> message, ulong token, CancellationToken cancellation) =>

@@ -51,6 +51,33 @@ public sealed class DeadLaneTests : IDisposable
         Assert.DoesNotContain(warnings, IsOfDeadLane);
     }
 
+    [Fact]
+    public Task A_site_that_hears_nothing_repeats_its_subscriptions_without_the_other_sites_help() =>
+        Task.WhenAll(LinksAsync("Site1"), LinksAsync("Site2"), LinksAsync("Site1", "Site2"));
+
+    // The first subscriptions of the deaf sites are lost. Site2 dials.
+    private async Task LinksAsync(params string[] deaf)
+    {
+        var (name, port, warnings) = (string.Concat(deaf), NatsMeshTests.FreePort(), new ConcurrentQueue<string>());
+        using var between = new TcpListener(IPAddress.Loopback, 0);
+        between.Start();
+        await using var one = Make(name, "Site1", new MeshPeer("Site2", null, 0), new IPEndPoint(IPAddress.Loopback, port), warnings);
+        await using var two = Make(
+            name, "Site2", new MeshPeer("Site1", "127.0.0.1", ((IPEndPoint)between.LocalEndpoint).Port), null, warnings);
+        string[] inboxes = [.. deaf.Select(site => $"LS+ {NatsNames.Inbox(site, bulk: false)}")];
+        var lost = new ConcurrentDictionary<string, bool>();
+        _ = AcceptAsync(between, port, ofDialer: null, _ => true, text =>
+            inboxes.Any(inbox => text.Contains(inbox, StringComparison.Ordinal) && lost.TryAdd(inbox, true)));
+        await one.StartAsync();
+        await two.StartAsync();
+
+        await Until(() => lost.Count == inboxes.Length, $"{name}: the subscriptions are lost");
+        await LinkPairs.UpAsync(one.Node);
+        await LinkPairs.UpAsync(two.Node);
+        Assert.True(await MeshContract.RoundTripAsync(two.Node, "Site1", 300_000));
+        Assert.DoesNotContain(warnings, IsOfDeadLane);
+    }
+
     // The site whose messages reach nobody restarts its server.
     private async Task MendsAsync(string lane, bool ofDialer)
     {
@@ -96,22 +123,23 @@ public sealed class DeadLaneTests : IDisposable
         return mesh;
     }
 
-    // Until the listener is disposed of.
-    private static async Task AcceptAsync(TcpListener between, int port, bool ofDialer, Func<string, bool> loses, Func<string, bool> spoils)
+    // Until the listener is disposed of. Null spoils the subscriptions of both servers.
+    private static async Task AcceptAsync(
+        TcpListener between, int port, bool? ofDialer, Func<string, bool> loses, Func<string, bool> spoils)
     {
         while (true) _ = PassAsync(await between.AcceptTcpClientAsync(), port, ofDialer, loses, spoils);
     }
 
     // The server that dials names its lane in its first message.
-    private static async Task PassAsync(TcpClient dialing, int port, bool ofDialer, Func<string, bool> loses, Func<string, bool> spoils)
+    private static async Task PassAsync(TcpClient dialing, int port, bool? ofDialer, Func<string, bool> loses, Func<string, bool> spoils)
     {
         using var from = dialing;
         using var to = new TcpClient();
         await to.ConnectAsync(IPAddress.Loopback, port);
         bool? isLosing = null;
         await Task.WhenAny(
-            CopyAsync(from, to, text => (isLosing ??= loses(text)) && ofDialer && spoils(text)),
-            CopyAsync(to, from, text => isLosing is true && !ofDialer && spoils(text)));
+            CopyAsync(from, to, text => (isLosing ??= loses(text)) && ofDialer is not false && spoils(text)),
+            CopyAsync(to, from, text => isLosing is true && ofDialer is not true && spoils(text)));
     }
 
     // Latin-1 keeps every byte as it is.
