@@ -40,8 +40,9 @@ internal static class DataEvents
         var count = AlertRules.Count(revived.Count, "deleted resource", "deleted resources");
         return new(name, site, headline, $"{count} may exist there again, such as {revived.OldestKey?.DisplayPath()}")
         {
-            Advice = $"Delete the resource directly at the service of {site}, then skip its operation. 'cheops operations' lists all.",
-            Commands = [$"cheops operations skip {revived.Oldest} --site {site}"],
+            Advice = $"Run the repair at any site. It lists the resources that you must delete directly at the service of {site}. "
+                + $"Do so, and run it again. Or end each by hand, as with 'cheops operations skip {revived.Oldest} --site {site}'.",
+            Commands = [AlertRules.RepairOf(site)],
             Explains = alert => IsOfLapses(alert, member, revived),
         };
     }

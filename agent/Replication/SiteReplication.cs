@@ -251,7 +251,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
             new SiteReporter(context, groups, versions), context.RefusedUsers, .. Checking.Services, restoreCalls,
-            Fleets.Service, new RepairService(context, Index, Checking.Held, api),
+            Fleets.Service, new RepairService(context, Checking.Held, api),
         ];
 
         // Writes come last, because 'deep' brings needs along by the commands' means.

@@ -1,13 +1,12 @@
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Replication.Checking;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Admin;
 
 /// <summary>Serves <see cref="RepairCalls"/>, to a site that all sites of a replicant allow to write.</summary>
-internal sealed class RepairService(ReplicationContext context, ResourceIndex index, HeldRepairs held, ReplicationApi api)
+internal sealed class RepairService(ReplicationContext context, HeldRepairs held, ReplicationApi api)
     : AgentServer(RepairCalls.Endpoint, context.Mesh)
 {
     /// <inheritdoc/>
@@ -32,7 +31,7 @@ internal sealed class RepairService(ReplicationContext context, ResourceIndex in
     }
 
     private AgentResponse? RefusalOf(string site, ReplicantKey key) =>
-        index.Find(key) is not { } record ? AgentResponse.Text(404, $"{context.Site} knows no replicant {key}")
-        : held.WhyNotAllowed(site, record) is { } reason ? AgentResponse.Text(403, reason)
+        held.GroupOf(key) is not { } group ? AgentResponse.Text(404, $"{context.Site} knows no replicant {key}")
+        : held.WhyNotAllowed(site, key, group) is { } reason ? AgentResponse.Text(403, reason)
         : null;
 }

@@ -13,7 +13,8 @@ namespace Cheops.Agent.Replication.Checking;
 /// Each site compares its own in the background. A read need not show what an action has done, so that waits for a person's check. No
 /// comparison reads a path below the item that the profile does not describe, so only a person's skip ends such a change.
 /// </remarks>
-internal sealed class GivenUpChanges(ReplicationContext context, GroupRegistry groups, ResourceIndex index, FullComparison comparison)
+internal sealed class GivenUpChanges(
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, FullComparison comparison, DeletedReplicants deleted)
     : IStandingStep
 {
     public ReconcileStep Step => ReconcileStep.VerifyGivenUp;
@@ -25,6 +26,7 @@ internal sealed class GivenUpChanges(ReplicationContext context, GroupRegistry g
     public async Task<WorkResult> RunAsync(ReplicantKey key)
     {
         if (index.Find(key) is { } record) await VerifyAsync(record, IsVerifiedByItself, context.Closing);
+        else if (deleted.GroupOf(key) is { } group) await deleted.RepairAsync(group, key, RepairMode.Automatic, context.Closing);
         return WorkResult.Retry;
     }
 
@@ -57,7 +59,8 @@ internal sealed class GivenUpChanges(ReplicationContext context, GroupRegistry g
             && (action.Length == 0 || kind.Actions.ContainsKey(action) || kind.Operations.Any(one => one.Action == action));
     }
 
-    private bool IsVerifiedByItself(OperationView operation) => operation.IsUnverifiedAt(context.Site) && operation.IsOfItem;
+    private bool IsVerifiedByItself(OperationView operation) =>
+        operation.IsUnverifiedAt(context.Site) && (operation.IsOfItem || deleted.IsLeft(operation));
 
     private async Task VerifyAsync(ReplicantRecord record, Func<OperationView, bool> selects, CancellationToken cancellation)
     {

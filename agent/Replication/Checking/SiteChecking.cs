@@ -23,8 +23,9 @@ internal sealed class SiteChecking
         context.Events.Subscribe<ReplicaLeftOver>(new LeftoverReplicas(context, parts.Index, parts.Instance).Note);
         LeftOut = new(context, parts.Groups, parts.Index);
         Reports = new(context, parts.Groups, parts.Index.Notes, LeftOut);
-        GivenUp = new(context, parts.Groups, parts.Index, parts.Comparison);
-        Held = new(context, parts.Groups, parts.Index, new(parts, GivenUp));
+        var deleted = new DeletedReplicants(context, parts.Groups, parts.Index, parts.Instance);
+        GivenUp = new(context, parts.Groups, parts.Index, parts.Comparison, deleted);
+        Held = new(context, parts.Groups, parts.Index, new(parts, GivenUp), deleted);
         Repairs = new(context, Held);
         Automatic = new(parts, Repairs);
         Reconciler = new(parts, [Automatic, GivenUp, .. new ReplicaVerifier(parts).Steps, .. parts.RefusalSteps]);

@@ -30,12 +30,14 @@ internal static class Lapses
     /// <summary>The end of the name of the site that has outrun another, with which that reason begins.</summary>
     private const string Alone = " changed the resource alone";
 
+    private const string Deleted = ", and the deleted resource";
+
     public static LapseKind KindOf(OperationView operation)
     {
         if (!operation.IsLapse || operation.ResultAt(operation.Origin) is not { } found) return LapseKind.None;
         if (found.Status == ServiceResult.NoReplica) return Says(found, " was restored") ? LapseKind.Missing : LapseKind.None;
         return Says(found, Alone) ? LapseKind.Outrun
-            : Says(found, ", and the deleted resource") ? LapseKind.Revived
+            : Says(found, Deleted) ? LapseKind.Revived
             : Says(found, ", and the replica may lack") ? LapseKind.Unseen
             : LapseKind.Behind;
     }
@@ -46,6 +48,16 @@ internal static class Lapses
 
     /// <summary>The site that has the changes, for <see cref="LapseKind.Outrun"/>.</summary>
     public static string AheadIn(OperationView lapse) => lapse.ResultAt(lapse.Origin)!.Excerpt.Split(Alone)[0];
+
+    /// <summary>Whether an open lapse says that a deleted resource may exist at a site again.</summary>
+    public static bool IsRevivedAt(OperationView operation, string site) =>
+        operation.StepAt(site) == SiteStep.Failed && KindOf(operation) == LapseKind.Revived;
+
+    /// <summary>What a lapse of <see cref="LapseKind.Revived"/> says in the place of the resource's path; empty for nothing.</summary>
+    public static string RevivedIn(OperationView lapse) =>
+        lapse.ResultAt(lapse.Origin)!.Excerpt.Split([$"{Deleted} ", " may exist there again."], StringSplitOptions.None) is [_, var path, _]
+            ? path
+            : "";
 
     /// <summary>Whether an accepted change of the item itself is in doubt at a site only because that has lost its journal.</summary>
     public static bool IsForgottenAt(OperationView operation, string site) => operation.StepAt(site) == SiteStep.InDoubt

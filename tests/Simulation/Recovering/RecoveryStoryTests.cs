@@ -111,6 +111,17 @@ public sealed class RecoveryStoryTests
         Assert.All(wrong, outcome => Assert.DoesNotContain("gets 201", Telling.StoryOf(outcome), StringComparison.Ordinal));
     }
 
+    // From --recovery 1: 833057 at db3b48668. The deletion overtakes an action that the restored site may have executed.
+    [Fact]
+    public void A_change_that_is_given_up_after_the_deletion_leaves_no_alert()
+    {
+        var putBack = new PutBack(14_447, "Site3", WithService: false, IsNoticed: true, 7);
+        Step[] before = [Open(Second), new TakeImage(5_853, "Site3"), new Post(11_581, 0, Second, "Site3", Booking.Set, "a"), putBack];
+        Step[] racing = [new Post(16_037, 0, Second, "Site3", Booking.Add), new Post(16_239, 0, Second, "Site2", Booking.Close)];
+        var story = Passes("%", [.. before, .. racing], sitesOfSecond: ["Site2", "Site3"]);
+        Assert.Contains("is given up", story, StringComparison.Ordinal);
+    }
+
     private static void AssertWrongAndTold(IEnumerable<Outcome> outcomes, string warning)
     {
         var all = outcomes.ToList();
