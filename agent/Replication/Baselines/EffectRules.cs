@@ -32,6 +32,9 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
     /// <summary>Whether the request is for the item's own path, and so is no action.</summary>
     public bool IsOfItem { get; init; }
 
+    /// <summary>For an action, the names of the fields that earlier ones of its kind have altered; default when none is known.</summary>
+    public ImmutableArray<uint> UsuallyAltered { get; init; }
+
     /// <summary>The effect, and the baseline with it. Fields that had drifted stay so, unless the request has set them.</summary>
     /// <param name="before">The replica before the operation.</param>
     /// <param name="drifted">The names of the fields that had left the baseline by then.</param>
@@ -151,11 +154,12 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         return isOwn ? WatchMarks.Unshared : WatchMarks.Lacking;
     }
 
-    // A change past the agent between the deciding site's two reads looks like the request's work. This replica shows all that the request
-    // has written, so it does not lack the operation, and neither site is known to be wrong.
+    // A change past the agent between the deciding site's two reads looks like the request's work. Neither site is known to be wrong if this
+    // replica shows all that the request has written, or if no earlier action of this kind has altered the field.
     private bool MayBeDriftThere(EffectField field, uint hash) =>
-        field is { Role: EffectRole.Altered, After: not 0 } && hash == field.Before && IsOfItem && !written.HasOtherForm
-        && written.Paths.Any() && written.Paths.All(written.IsAsWritten);
+        field is { Role: EffectRole.Altered, After: not 0 } && hash == field.Before && (IsOfItem
+            ? !written.HasOtherForm && written.Paths.Any() && written.Paths.All(written.IsAsWritten)
+            : !UsuallyAltered.IsDefault && !UsuallyAltered.Contains(field.Name));
 
     // What only this site's service has filled into a new resource, or into a new element of a list, is no addition.
     private IEnumerable<Renewal> FilledHere(ImmutableArray<EffectField> fields, bool isCreate)

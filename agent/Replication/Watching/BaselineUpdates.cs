@@ -32,6 +32,7 @@ internal sealed class BaselineUpdates(
 
     private readonly string _site = context.Site;
     private readonly ExpiringMap<string, bool> _told = new(ToldKindsMax, TimeSpan.MaxValue, context.Time);
+    private readonly ActionEffects _actions = new(context.Time);
 
     /// <summary>One executed create or change, with the note that it leaves.</summary>
     private sealed class Result(ExecutionJob job, ExecutionOutcome outcome, ReplicaNote note)
@@ -41,6 +42,8 @@ internal sealed class BaselineUpdates(
         public DecodedOperation Operation => job.Operation;
 
         public bool IsCreate => job.Operation.Kind == OperationKind.Create;
+
+        public bool IsOfItem => RequestForm.BelowOf(job.Operation.Profile, job.Operation).Length == 0;
 
         public bool IsCopy => job.View.Makes != job.View.Id;
 
@@ -164,7 +167,7 @@ internal sealed class BaselineUpdates(
         else if (result.Job.Decides) result.Take(RulesFor(result, baseline).TakeData());
     }
 
-    private static void Take(Result result, Baseline baseline)
+    private void Take(Result result, Baseline baseline)
     {
         var earlier = result.Write.Before;
         var (before, after) = (earlier?.Fields ?? ReplicaFields.None, result.After.Fields!);
@@ -201,8 +204,8 @@ internal sealed class BaselineUpdates(
             || effect.Fields.Any(static field => field.Role == EffectRole.Uncompared);
 
         // An action names no fields, so its effect has only those that the deciding site watches. A crash may have left that one none.
-        if (hasMoved && followed.Differing.Count == 0 && RequestForm.BelowOf(result.Operation.Profile, result.Operation).Length > 0)
-            result.Note = result.Note.With(NoteMarks.MaybeActedOn);
+        if (hasMoved && followed.Differing.Count == 0 && !result.IsOfItem) result.Note = result.Note.With(NoteMarks.MaybeActedOn);
+        if (!result.IsSuspect && !result.IsOfItem) _actions.Confirm(result.Operation, effect);
         if (followed.Differing.Count > 0)
         {
             result.Note = result.Note with { Suspected = ReplicaFields.Display(followed.Differing) };
@@ -228,7 +231,7 @@ internal sealed class BaselineUpdates(
         result.IsSuspect = hasMoved || groups.Find(result.Job.Group) is not { } group || context.AreAllChecking(group.RemainingSites);
     }
 
-    private static void Await(Result result, Baseline baseline)
+    private void Await(Result result, Baseline baseline)
     {
         result.Note = result.Note.With(NoteMarks.Bulky, result.After.IsBulky);
         if (result.After.IsBulky)
@@ -264,7 +267,7 @@ internal sealed class BaselineUpdates(
     private void Conclude(Result result)
     {
         var (note, key, operation) = (result.Note, result.Record.Key, result.Operation);
-        var isOfItem = RequestForm.BelowOf(operation.Profile, operation).Length == 0;
+        var isOfItem = result.IsOfItem;
         if (result.IsCreate) note = OfCreate(note, result);
         if (result.After.Fields is not null) note = note.With(NoteMarks.Bulky, result.After.IsBulky);
         if (result.After is { Fields: not null, IsBulky: false })
@@ -312,11 +315,12 @@ internal sealed class BaselineUpdates(
                 && put.Operation.Header(name) is not "no-cache" and var value && read!.Header(name) == value;
     }
 
-    private static EffectRules RulesFor(Result result, Baseline baseline) =>
+    private EffectRules RulesFor(Result result, Baseline baseline) =>
         new(baseline, result.After.Fields ?? ReplicaFields.None, result.Write.Written, result.Operation.Id)
         {
             IsUnverified = result.Job.GivenUp.Count > 0,
-            IsOfItem = RequestForm.BelowOf(result.Operation.Profile, result.Operation).Length == 0,
+            IsOfItem = result.IsOfItem,
+            UsuallyAltered = result.IsOfItem ? default : _actions.AlteredBy(result.Operation),
         };
 
     // What a read shows otherwise belongs to the response, and not to the resource.

@@ -130,6 +130,48 @@ public sealed class DriftCaseTests : CheckedShops
     }
 
     [Theory]
+    [MemberData(nameof(GroupOperators))]
+    public async Task Drift_during_a_frequent_action_is_not_spread_as_its_effect(string by)
+    {
+        foreach (var name in Names) Sites[name].Drift = DriftMode.Repair;
+        await StockAsync(by);
+        await SellAsync();
+        Sites["Site1"].Services["shop"] = asked =>
+        {
+            if (asked.FirstLine.StartsWith("POST", StringComparison.Ordinal)) At("Site1").Items["tea"]["price"] = 666;
+            return At("Site1").RespondAsync(asked);
+        };
+        await SellAsync();
+        Sites["Site1"].Services["shop"] = At("Site1").RespondAsync;
+
+        await Sites.PassAsync(2 * RepairMs);
+        Assert.Equal("666 7 7", Prices());
+        Assert.All(Names, site => Assert.Contains($"differs {Tea} price", FindingsAt(site), StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&&")]
+    public async Task A_site_that_declines_a_frequent_action_is_the_wrong_one(string by)
+    {
+        await StockAsync(by);
+        await SellAsync();
+        Sites["Site3"].Services["shop"] = asked => asked.FirstLine.StartsWith("POST", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(SimulatedSites.Answer(200, "{}"))
+            : At("Site3").RespondAsync(asked);
+        await SellAsync();
+
+        await Sites.PassAsync(RoundMs);
+        AssertFindings($"Site3 wrong {Tea} stock");
+    }
+
+    private async Task SellAsync()
+    {
+        AssertStatus(200, await SendAsync("POST", $"{Tea}/sell", "{}"));
+        await Sites.PassAsync(1_000);
+    }
+
+    [Theory]
     [MemberData(nameof(GroupOperatorsAndSites))]
     public async Task The_wrong_site_is_known_after_a_power_cut(string by, string site)
     {
