@@ -243,7 +243,7 @@ public sealed class GroupHost : IGroupHost
         }
 
         _meetings.OnPeerChanged(site);
-        if (!_site.Post.IsUp(site)) _site.Post.GiveUp(site);
+        _site.Post.OnPeerChanged(site);
     }
 
     // It does not know the group, or not as it is by now; or it has other data, and is let in by the leader.

@@ -17,6 +17,7 @@ internal sealed class GroupPost : IDisposable
     private readonly TimeProvider _time;
     private readonly ConcurrentDictionary<ulong, Question> _questions = new();
     private readonly ConcurrentDictionary<string, FragmentAssembly> _assemblies = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, long> _drops = new(StringComparer.Ordinal);
     private long _number;
     private long _sent;
 
@@ -56,9 +57,12 @@ internal sealed class GroupPost : IDisposable
     public async Task<GroupMessage> AskAsync(
         string site, GroupFrame frame, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken cancellation = default)
     {
-        timeout += (4 * (_transport.Peer(site)?.Delay ?? TimeSpan.Zero)) + GroupPeer.TimeToCarry(body.Length);
+        var peer = _transport.Peer(site);
+        var carrying = GroupPeer.TimeToCarry(body.Length);
+        timeout += 4 * (peer?.Delay ?? TimeSpan.Zero);
+        var question = new Question(site) { DropsBefore = carrying > timeout ? peer?.Drops : null };
+        timeout += carrying;
         var number = (ulong)Interlocked.Increment(ref _number);
-        var question = new Question(site);
         _questions[number] = question;
         try
         {
@@ -134,13 +138,20 @@ internal sealed class GroupPost : IDisposable
         }
     }
 
-    /// <summary>Ends all waiting for a site that is not there any more: what it was asked may have arrived.</summary>
-    public void GiveUp(string site)
+    /// <summary>
+    /// Ends all waiting for a site that is not there any more, and that for large questions when its link has lost messages. What it was
+    /// asked may have arrived.
+    /// </summary>
+    public void OnPeerChanged(string site)
     {
-        foreach (var question in _questions.Values)
+        var peer = _transport.Peer(site);
+        if (peer is { IsUp: true } && peer.Drops == _drops.GetValueOrDefault(site)) return;
+        _drops[site] = peer?.Drops ?? 0;
+        foreach (var question in _questions.Values.Where(one => string.Equals(one.Site, site, StringComparison.Ordinal)))
         {
-            if (string.Equals(question.Site, site, StringComparison.Ordinal))
-                question.Answer.TrySetException(new TimeoutException($"{site} is down"));
+            if (peer is not { IsUp: true }) question.Answer.TrySetException(new TimeoutException($"{site} is down"));
+            else if (question.DropsBefore < peer.Drops)
+                question.Answer.TrySetException(new TimeoutException($"the link to {site} was lost"));
         }
     }
 
@@ -196,6 +207,9 @@ internal sealed class GroupPost : IDisposable
     private sealed class Question(string site)
     {
         public string Site { get; } = site;
+
+        /// <summary>The link's drops when it was sent; null for a small question, whose timeout comes soon anyway.</summary>
+        public long? DropsBefore { get; init; }
 
         public TaskCompletionSource<GroupMessage> Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
     }

@@ -395,6 +395,9 @@ public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTri
     /// <summary>Whether it is known to be gone, and not merely not heard from yet.</summary>
     public bool IsAway { get; init; }
 
+    /// <summary>How often its link has lost the messages in flight. A short cut does that to a site that stays up.</summary>
+    public long Drops { get; init; }
+
     /// <summary>Whether its agent is ending. It still takes part in what is under way.</summary>
     public bool IsDraining { get; init; }
 

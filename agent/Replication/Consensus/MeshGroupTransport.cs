@@ -70,6 +70,7 @@ internal sealed class MeshGroupTransport : IGroupTransport
             IsAway = isAway,
             IsDraining = known.State == SiteState.Draining,
             Disk = known.Disk,
+            Drops = known.Counts?.Drops ?? 0,
             Delay = known.Delay,
             ShortestRoundTrip = known.ShortestRoundTrip,
         };
