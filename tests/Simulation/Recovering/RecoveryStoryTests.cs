@@ -122,6 +122,19 @@ public sealed class RecoveryStoryTests
         Assert.Contains("is given up", story, StringComparison.Ordinal);
     }
 
+    // From --recovery 1: 833111 at db3b48668. No earlier action shows what this one alters. The times vary where the drift meets it.
+    [Fact]
+    public void Drift_that_passes_for_the_work_of_a_first_action_is_told_to_its_client()
+    {
+        var add = new Post(5_000, 0, First, "Site1", Booking.Add);
+        var outcomes = Enumerable.Range(0, 8).Select(step => World.Run(
+            ScenarioOf([Open(First), add, new Drift(5_005 + (5 * step), First, "Site1", Deletes: false)], "&", "&")
+                with { RepairsDrift = true }));
+        var wrong = outcomes.Where(outcome => !outcome.Violations.IsEmpty).ToList();
+        Assert.NotEmpty(wrong);
+        Assert.All(wrong, outcome => Assert.Contains("differs from Site1 in spec.fixed", Telling.StoryOf(outcome), StringComparison.Ordinal));
+    }
+
     private static void AssertWrongAndTold(IEnumerable<Outcome> outcomes, string warning)
     {
         var all = outcomes.ToList();
