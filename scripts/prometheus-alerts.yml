@@ -42,7 +42,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Two machines run as {{ $labels.cheops_member }}"
-          description: "Stop one of the two agents and delete its data, or give that agent its own site name."
+          description: >-
+            Stop one of the two agents and delete its data. To keep that machine, also give it its own site name. If the alert stays
+            at the other agent, restart that one.
 
       - alert: CheopsRedirectionLost
         expr: cheops_redirection_up == 0
@@ -244,7 +246,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Replicants in which two writers keep overwriting each other: {{ $value }}"
-          description: "Run 'cheops status', which names the replicant. Stop one of the two writers."
+          description: >-
+            Run 'cheops status', which names the replicant. Stop one of the two writers. The alert ends with a change that repeats
+            neither, or six hours after the last one.
 
       - alert: CheopsResourcesAtRisk
         expr: cheops_replicants_at_risk > 0

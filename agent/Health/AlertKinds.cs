@@ -44,7 +44,8 @@ internal static class AlertKinds
         new(
             "CheopsSiteDuplicated", Critical, AtOnce,
             "Two machines run under one site name.",
-            "Stop one of the two agents and delete its data, or give that agent its own site name."),
+            "Stop one of the two agents and delete its data. To keep that machine, also give it its own site name. If the alert stays at "
+            + "the other agent, restart that one."),
         new(
             "CheopsRedirectionLost", Critical, AtOnce,
             "The rules of 'cheops redirect install' are missing, or were made for another CHEOPS_SERVICES. Clients then bypass the "
@@ -172,7 +173,8 @@ internal static class AlertKinds
         new(
             "CheopsWritersCompete", Warning, AtOnce,
             "Two writers keep overwriting each other's changes to a replicant.",
-            "Run 'cheops status', which names the replicant. Stop one of the two writers."),
+            "Run 'cheops status', which names the replicant. Stop one of the two writers. The alert ends with a change that repeats "
+            + "neither, or six hours after the last one."),
         new(
             "CheopsResourcesAtRisk", Warning, TimeSpan.FromMinutes(5),
             "A resource at this site depends on a resource of a site that is down. A change that uses the dependency fails until that "

@@ -47,7 +47,8 @@ internal static class AlertRules
             IsCritical = true,
             Describe = static one => new(
                 $"two machines run as {one.Site}",
-                "Stop one of the two agents and delete its data, or give it its own site name.",
+                "Stop one of the two agents and delete its data. To keep that machine, also give it its own site name. "
+                + "If the alert stays at the other agent, restart that one.",
                 "cheops sites"),
         },
         new("CheopsRedirectionLost", "agent", Gauges.RedirectionUp, Breach.Equal, 0)
@@ -241,7 +242,7 @@ internal static class AlertRules
         {
             Describe = static one => new(
                 $"two writers keep overwriting each other in {Count(one, "replicant", "replicants")}",
-                "Stop one of the two writers.",
+                "Stop one of the two writers. The alert ends with a change that repeats neither, or six hours after the last one.",
                 Shell.Command("cheops replicants", one.Detail)),
         },
         new("CheopsResourcesAtRisk", "at-risk", Gauges.AtRisk, Breach.Above, 0)
@@ -368,7 +369,7 @@ internal static class AlertRules
 
         // Without a link nothing is renewed, and nothing shows that the clock here is ahead.
         var summary = $"the certificate for the link to {subject} {when}";
-        var again = $"run 'cheops invite SITE --again' at {subject}, with this site's name.";
+        var again = $"run 'cheops invite SITE --again' at {subject}, with this site's name, and join here with that line.";
         return left.Detail == "up"
             ? new(summary, $"The certificate renews itself while {subject} is up. If it does not, {again}", "cheops mesh renew")
             : new(

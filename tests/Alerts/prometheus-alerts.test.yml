@@ -79,7 +79,9 @@ tests:
           - exp_labels: {severity: critical, cheops_member: Site2, instance: "a:7070"}
             exp_annotations:
               summary: "Two machines run as Site2"
-              description: "Stop one of the two agents and delete its data, or give that agent its own site name."
+              description: >-
+                Stop one of the two agents and delete its data. To keep that machine, also give it its own site name. If the alert stays
+                at the other agent, restart that one.
       - {alertname: CheopsSiteDuplicated, eval_time: 10m}
 
   - name: CheopsOperationInDoubt
@@ -492,7 +494,9 @@ tests:
           - exp_labels: {severity: warning, instance: "a:7070"}
             exp_annotations:
               summary: "Replicants in which two writers keep overwriting each other: 1"
-              description: "Run 'cheops status', which names the replicant. Stop one of the two writers."
+              description: >-
+                Run 'cheops status', which names the replicant. Stop one of the two writers. The alert ends with a change that repeats
+                neither, or six hours after the last one.
       - {alertname: CheopsWritersCompete, eval_time: 10m}
 
   - name: CheopsResourcesAtRisk
