@@ -63,6 +63,10 @@ public sealed class MembersTests() : HostsTest(4)
             more: () => status.Output);
         Assert.Equal(1, status.ExitCode);
         Assert.Contains("CheopsJoinFailed", await AlertsAsync(2));
+
+        Assert.Contains("cheops join 'cheops1-", await TerminalOf(2).FollowAdviceAsync("CheopsJoinFailed"), StringComparison.Ordinal);
+        (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
+        await TerminalOf(2).IsWellAsync();
     }
 
     [Fact]

@@ -85,7 +85,7 @@ public sealed class ReloadTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ARefusedReloadIsAnAlertUntilOneSucceeds()
+    public async Task ARefusedReloadIsAnAlertUntilOneSucceedsAndAHeldBackChangeUntilARestart()
     {
         await using var site = new Site("Site1", Places.NewAddress()) { Reloads = true };
         site.Services.Add(new FrontedService("shop", _service.Url, 18001));
@@ -93,7 +93,12 @@ public sealed class ReloadTests : IAsyncLifetime
         site.Reload("CHEOPS_ALLOW", "*=wirte");
         site.Settings.Remove("CHEOPS_ALLOW");
         await Wait.UntilAsync("the status names the error", async () => await site.AlertsAsync() is ["CheopsReloadFailed"]);
-        site.Reload("CHEOPS_ALLOW", "*=write");
+        site.Edit("CHEOPS_ALLOW", "*=write");
+        await site.FollowAdviceAsync("CheopsReloadFailed", "CHEOPS_ALLOW");
         await Wait.UntilAsync("the alert ends", async () => await site.AlertsAsync() is []);
+
+        site.Reload("CHEOPS_DRIFT", "repair");
+        await site.FollowAdviceAsync("CheopsRestartNeeded", "CHEOPS_DRIFT");
+        await site.Terminal.IsWellAsync();
     }
 }

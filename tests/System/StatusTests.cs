@@ -102,10 +102,17 @@ public sealed class StatusTests
 
             // The agent shows the old certificate until it is reloaded.
             await IssueAsync(days: 90);
-            await File.WriteAllTextAsync(ClockTests.ClockOf(sites.Mesh[2]), "+0\n");
+            const string SetIt = "timedatectl set-ntp true";
+            foreach (var (one, isSynchronized) in sites.Mesh.Sites.Zip(["yes", "no"]))
+            {
+                var shown = await one.FollowAdviceAsync("CheopsClockSkew", $"'{SetIt}' at the site that is wrong");
+                Assert.Contains($"synchronized: {isSynchronized}", shown, StringComparison.Ordinal);
+            }
+
+            await sites.Mesh[2].Terminal.TypeAsync(SetIt);
             (await Commands.RunAsync(["mount", "-o", "remount,size=1g", disk])).Succeeded();
             await HoldAsync(site, "CheopsCertificateExpiring");
-            site.Reload("CHEOPS_LOG", "info");
+            await site.FollowAdviceAsync("CheopsCertificateExpiring");
             await HoldAsync(site);
 
             async Task IssueAsync(int days) => (await Commands.ShellAsync(

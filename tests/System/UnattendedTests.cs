@@ -32,6 +32,9 @@ public sealed class UnattendedTests() : HostsTest(2)
             Assert.Matches($"10.77.0.51.*CHEOPS_{setting}", status.Output);
         Assert.Contains("fd77::51 of CHEOPS_SERVICES is not an address", _agents[1]!.Log, StringComparison.Ordinal);
 
+        var addresses = await TerminalOf(1).FollowAdviceAsync("CheopsAddressAbsent", "10.77.0.51");
+        Assert.Contains("10.77.0.1/24", addresses, StringComparison.Ordinal);
+        Assert.DoesNotContain("10.77.0.51", addresses, StringComparison.Ordinal);
         await AddressAsync("add", "10.77.0.51/24");
         await AddressAsync("add", "fd77::51/64");
         await IsWellAsync(1);

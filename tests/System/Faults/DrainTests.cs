@@ -104,8 +104,14 @@ public sealed class DrainTests
             "Site1 does not see Site2 up", async () => (await sites.Site1.SitesAsync())["Site2"].GetProperty("state").GetString() != "up");
         (await Client.PostAsync(sites.At1, "/", "{}", "Site2")).Problem(503, "forward", true);
         Assert.Equal("Site1", (await Client.PostAsync(sites.At1, "/", "{}", "Site2 ; Site1")).Body);
+        await Wait.UntilAsync("the log has it", () => sites.Site2.Log.Contains("event=Draining", StringComparison.Ordinal));
+        Assert.Contains("finishes those in progress", await sites.Site2.FollowAdviceAsync("CheopsNotReady"), StringComparison.Ordinal);
         go.SetResult();
         Assert.Equal(200, (await Wait.ForAsync(slow, "the slow answer")).Status);
         Assert.Equal(0, await sites.Site2.Agent.WaitAsync());
+
+        // As the unit does after each end.
+        await sites.Site2.StartAsync();
+        await sites.Site2.Terminal.IsWellAsync();
     }
 }

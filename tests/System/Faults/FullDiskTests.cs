@@ -47,6 +47,8 @@ public sealed class FullDiskTests
             Assert.Equal(written, (await sites.GetAsync(1, metaId)).Json.GetProperty("value").GetString());
             Assert.Equal(200, (await sites.GetAsync(1, "1")).Status);
 
+            Assert.Contains(disk, await sites.Mesh[1].FollowAdviceAsync("CheopsDiskUnwritable"), StringComparison.Ordinal);
+            Assert.Matches("Site1 .*full", await sites.Mesh[2].FollowAdviceAsync("CheopsDiskUnwritable"));
             File.Delete(Path.Combine(disk, "filler"));
             await Wait.UntilAsync("writes are taken again", async () => (await sites.PutAsync(1, metaId, "thing", "after")).Status == 200,
                 more: sites.Mesh.Logs);
@@ -56,6 +58,8 @@ public sealed class FullDiskTests
             await sites.AssertReplicatedAsync("thing", metaId, 1, 2, 3);
             Assert.Equal(LargeSize, sites.ThingAt(3, "thing").Value.Length);
             Assert.DoesNotContain(sites.Of(2).ValuesOf("thing"), value => value.StartsWith('x'));
+            foreach (var site in sites.Mesh.Sites)
+                await Wait.UntilAsync("the alert ends", async () => !(await site.AlertsAsync()).Contains("CheopsDiskUnwritable"));
         }
         finally
         {

@@ -34,6 +34,7 @@ public sealed class SickSiteTests
             disk.Hang();
             await GoOnAsync(sites, clients, 2, 3);
             await NamedAsync(sites, "disk", isNamed: true);
+            Assert.Matches("Site1 .*stalled", await sites.Mesh[2].FollowAdviceAsync("CheopsDiskUnwritable", "stalled"));
 
             disk.Heal();
             await NamedAsync(sites, "disk", isNamed: false);

@@ -77,6 +77,8 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
 
     private protected async Task<string[]> AlertsAsync(int host) => (await CheopsAsync(host, "status", "-o", "json")).Alerts();
 
+    private protected Terminal TerminalOf(int host) => new(_agents[host]!, SettingsOf(host), _network.Of(host));
+
     private protected Task SeesAsync(int host, string others)
     {
         var last = "";

@@ -88,10 +88,16 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
     /// <summary>Changes a setting, or removes it with null, and has the agent take that over.</summary>
     public void Reload(string variable, string? value)
     {
+        Edit(variable, value);
+        Agent.Signal(Daemon.SigHup);
+    }
+
+    /// <summary>Changes a setting in the file, or removes it with null. The agent is not told.</summary>
+    public void Edit(string variable, string? value)
+    {
         if (value is null) Settings.Remove(variable);
         else Settings[variable] = value;
         WriteSettings();
-        Agent.Signal(Daemon.SigHup);
     }
 
     private void WriteSettings() => File.WriteAllLines(SettingsFile, Environment().Select(setting => $"{setting.Key}={setting.Value}"));
@@ -168,27 +174,16 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
     /// <summary>The names of the alerts that hold.</summary>
     public async Task<string[]> AlertsAsync() => (await CheopsAsync("status", "-o", "json")).Alerts();
 
-    /// <summary>Waits for an alert, and runs the commands that it advises in a shell, as they are printed.</summary>
-    /// <returns>What they have printed. A command may exit with 1, since it finds the trouble.</returns>
-    public async Task<string> FollowAdviceAsync(string alert)
+    /// <summary>A terminal on the machine of the agent that was started last.</summary>
+    public Terminal Terminal => new(Agent, Environment(), NetworkNamespace)
     {
-        Ran? status = null;
-        await Wait.UntilAsync(
-            $"{Name} has {alert}",
-            async () => (status = await CheopsAsync("status", "-o", "json")).Alerts().Contains(alert),
-            more: () => status!.All);
-        var commands = JsonElement.Parse(status!.Output).GetProperty("alerts").EnumerateArray()
-            .First(one => one.GetProperty("name").ValueEquals(alert)).GetProperty("commands");
-        var printed = "";
-        foreach (var command in commands.EnumerateArray())
-        {
-            var ran = await Commands.RunAsync(["sh", "-c", $"cheops() {{ \"$0\" \"$@\"; }}; {command}", Places.Cheops], Environment());
-            Assert.True(ran is { ExitCode: 0 or 1, Output.Length: > 0 }, $"{command}: {ran.All}");
-            printed += ran.Output;
-        }
+        SettingsFile = Reloads ? SettingsFile : null,
+        Clock = Surroundings.GetValueOrDefault("FAKETIME_TIMESTAMP_FILE"),
+        Start = StartAsync,
+    };
 
-        return printed;
-    }
+    /// <inheritdoc cref="Terminal.FollowAdviceAsync"/>
+    public Task<string> FollowAdviceAsync(string alert, string saying = "") => Terminal.FollowAdviceAsync(alert, saying);
 
     public async ValueTask DisposeAsync()
     {

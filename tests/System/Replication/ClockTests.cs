@@ -32,6 +32,12 @@ public sealed class ClockTests
 
         await sites.QuietAsync();
         foreach (var (key, metaId) in created) await sites.AssertReplicatedAsync(key, metaId, 1, 2, 3);
+
+        // Of three sites, the one that is wrong knows it, and so do the others.
+        await sites.Mesh[1].FollowAdviceAsync("CheopsClockSkew", "Set the clock here");
+        await sites.Mesh[3].FollowAdviceAsync("CheopsClockSkew", "run 'timedatectl set-ntp true' there");
+        await sites.Mesh[2].FollowAdviceAsync("CheopsClockSkew", "Set the clock here");
+        await Task.WhenAll(sites.Mesh.Sites.Select(static site => site.Terminal.IsWellAsync()));
     }
 
     private static async Task WorkAsync(NumbersSites sites, Dictionary<string, string> created, string what)

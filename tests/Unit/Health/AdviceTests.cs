@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Cheops.Agent.Health;
 using Cheops.Tests.Unit.Replication;
 using static Cheops.Tests.Unit.Health.AdvisedSites;
@@ -6,37 +7,8 @@ namespace Cheops.Tests.Unit.Health;
 
 /// <summary>Each alert in its situation: the commands that it advises are run as they are printed, and the alert ends.</summary>
 [InSimulatedTime]
-public sealed class AdviceTests
+public sealed partial class AdviceTests
 {
-    private const string OfMachine = "its commands are the machine's", OfLinks = "'cheops ping' and the mesh need real links";
-    private const string InSystemTests = "a system test follows its advice, with real agents";
-
-    /// <summary>The alerts without a situation here, and why.</summary>
-    private static readonly Dictionary<string, string> Untried = new()
-    {
-        ["CheopsDiskFull"] = InSystemTests,
-        ["CheopsDiskLow"] = InSystemTests,
-        ["CheopsNotReady"] = OfMachine,
-        ["CheopsAddressAbsent"] = OfMachine,
-        ["CheopsReloadFailed"] = OfMachine,
-        ["CheopsRestartNeeded"] = OfMachine,
-        ["CheopsClockSkew"] = OfMachine,
-        ["CheopsRedirectionLost"] = "it needs systemd and nftables",
-        ["CheopsCertificateExpired"] = OfLinks,
-        ["CheopsCertificateExpiring"] = OfLinks,
-        ["CheopsJoinFailed"] = OfLinks,
-        ["CheopsSiteDown"] = InSystemTests,
-        ["CheopsSiteReportedDown"] = OfLinks,
-        ["CheopsSiteDuplicated"] = "it needs two machines of one name, and only points to 'cheops sites'",
-        ["CheopsDiskUnwritable"] = "only a real mesh tells of a disk, and the alert only points to 'cheops sites'",
-        ["CheopsServiceFailing"] = InSystemTests,
-        ["CheopsResourcesAtRisk"] = "it needs a profile with dependencies, and only points to a list",
-        ["CheopsWritersCompete"] = "it needs two controllers, and only points to the replicant",
-        ["CheopsFleetStopped"] = InSystemTests,
-        ["CheopsFleetSitesFailed"] = InSystemTests,
-        ["CheopsFleetSitesDiffer"] = InSystemTests,
-    };
-
     private static readonly Dictionary<string, Situation> Situations = new()
     {
         ["a refused change"] = new("CheopsOperationFailed", async sites =>
@@ -103,10 +75,18 @@ public sealed class AdviceTests
     public static TheoryData<string, string> OperatorsAndSites =>
         new() { { "&", "Site3" }, { "&", "Site1" }, { "&&", "Site3" }, { "&~", "Site3" }, { "&~", "Site1" } };
 
+    // Most of those tests need real agents, and are in tests/System.
     [Fact]
-    public void Each_alert_has_a_situation_or_a_reason_why_not() => Assert.Equal(
-        AlertRules.All.Select(rule => rule.Name).Order(),
-        Situations.Values.Select(one => one.Alert).Distinct().Concat(Untried.Keys).Order());
+    public void Each_alert_has_a_situation_here_or_another_test_that_follows_its_advice()
+    {
+        var followed = from project in (string[])["Unit", "System"]
+                       let folder = Path.Combine(Releases.Repository, "tests", project)
+                       from file in Directory.EnumerateFiles(folder, "*Tests.cs", SearchOption.AllDirectories)
+                       from call in Following().Matches(File.ReadAllText(file))
+                       select call.Groups[1].Value;
+        Assert.Equal(
+            AlertRules.All.Select(rule => rule.Name).Order(), Situations.Values.Select(one => one.Alert).Union(followed).Order());
+    }
 
     [Theory]
     [MemberData(nameof(Titles))]
@@ -129,6 +109,29 @@ public sealed class AdviceTests
 
         await situation.Remedy(sites);
         await sites.UntilWellAsync();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Writers_compete_no_more_after_a_different_change_or_six_hours(bool changes)
+    {
+        await using var shops = await RestorableShops.StartAsync();
+        var sites = new AdvisedSites(shops);
+        await sites.StockAsync("&", more: 0);
+        foreach (var site in (string[])["Site1", "Site2", "Site1", "Site2"]) await WriteAsync(site, site);
+        var shown = await sites.FollowAdviceAsync("CheopsWritersCompete", "Site2");
+        Assert.Contains("a client at Site1 and a client at Site2", shown, StringComparison.Ordinal);
+
+        // The writer at Site2 is stopped. Nothing tells that from a pause.
+        for (var turn = 0; turn < 3; turn++) await WriteAsync("Site1", "Site1");
+        await sites.PassAsync(60);
+        Assert.Equal("CheopsWritersCompete", Assert.Single((await sites.StatusAsync("Site2")).Alerts).Name);
+        if (changes) await WriteAsync("Site1", "next");
+        else shops.Sites.Time.Advance(TimeSpan.FromHours(6));
+        await sites.UntilWellAsync();
+
+        Task WriteAsync(string site, string value) => shops.ChangeAsync("PUT", X, $$"""{"name":"x","n":"{{value}}"}""", at: site);
     }
 
     [Theory]
@@ -351,6 +354,9 @@ public sealed class AdviceTests
         await sites.UntilWellAsync();
         Assert.Equal("1", shops["Site2"].ValueOf(X, "n"));
     }
+
+    [GeneratedRegex("""^(?! *//).*\.FollowAdviceAsync\(\s*"(\w+)"[,)]""", RegexOptions.Multiline)]
+    private static partial Regex Following();
 
     // The status shows the event alone, and its commands are all that it takes.
     private static async Task RecoverAsync(AdvisedSites sites, string at, string name, string site)

@@ -9,6 +9,7 @@ using Cheops.Agent.Planning;
 using Cheops.Proto.Scopes;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
+using Cheops.Tests.Unit.Health;
 using static Cheops.Tests.Unit.Collaboration.SimulatedSites;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -211,6 +212,20 @@ public sealed class RelianceTests : IAsyncLifetime
             await _sites.PassAsync(2_000);
             return (await ApiAsync("Site2", HttpMethod.Get, "/at-risk"))["resources"]!.ToJsonString();
         }
+    }
+
+    [Fact]
+    public async Task The_alert_of_a_borrower_at_risk_leads_to_its_lender_and_ends_when_that_is_up()
+    {
+        var terminals = new Terminals(_sites);
+        await AskAsync("Site1", "POST", "/orders", Borrowing, Order);
+        await terminals.PassAsync(2);
+        _sites.Down.Add("Site1");
+        Assert.Matches("/orders/first .*/items/pen.*Site1", await terminals.FollowAdviceAsync("CheopsResourcesAtRisk", "Site2"));
+
+        _sites.Down.Clear();
+        await terminals.PassAsync(2);
+        Assert.Empty((await terminals.StatusAsync("Site2")).Alerts);
     }
 
     [Theory]
