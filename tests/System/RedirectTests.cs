@@ -1,4 +1,3 @@
-using System.Text.RegularExpressions;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System;
@@ -121,30 +120,10 @@ public sealed class RedirectTests : IAsyncLifetime
         await Wait.UntilAsync("the agent serves", async () => (await CheopsAsync("health")).ExitCode == 0, more: () => _agent.Log);
         await IsLostAsync();
 
-        // The advice has the replicas checked, which takes another site.
-        await using var other = Daemon.Start([Places.Cheops, "agent"], OtherSettings(), _network.Of(2));
-        await Wait.UntilAsync("the other agent serves", async () => (await AtOtherAsync("health")).ExitCode == 0, more: () => other.Log);
-        (await AtOtherAsync("join", (await CheopsAsync("invite", "Other")).Succeeded().Output.TrimEnd('\n'))).Succeeded();
-        await Wait.UntilAsync(
-            "it is up", async () => Regex.IsMatch((await CheopsAsync("sites")).Output, "Other +up"), more: () => _agent.Log + other.Log);
-
-        var file = Path.Combine(_directory, "cheops.env");
-        await File.WriteAllLinesAsync(file, _environment.Select(static one => $"{one.Key}={one.Value}"));
-        var terminal = new Terminal(_agent, _environment, _network.Of(1)) { SettingsFile = file, User = AgentUser };
-        Assert.Matches("(?s)-> 10.77.0.1:18080.*0 checked", await terminal.FollowAdviceAsync("CheopsRedirectionLost"));
+        (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();
         (await CheopsAsync("status")).Succeeded();
         (await CheopsAsync("redirect", "remove")).Succeeded();
         (await CheopsAsync("status")).Succeeded();
-
-        Dictionary<string, string> OtherSettings() => new()
-        {
-            ["CHEOPS_SITE"] = "Other",
-            ["CHEOPS_SERVICES"] = "shop@127.0.0.1:18080=http://10.77.0.1:8080",
-            ["CHEOPS_DATA"] = Path.Combine(_directory, "other"),
-        };
-
-        Task<Ran> AtOtherAsync(params string[] arguments) =>
-            Commands.RunAsync(["ip", "netns", "exec", _network.Of(2), Places.Cheops, .. arguments], OtherSettings());
 
         async Task IsLostAsync()
         {
@@ -153,6 +132,37 @@ public sealed class RedirectTests : IAsyncLifetime
             Assert.Contains("CheopsRedirectionLost", (await CheopsAsync("status", "-o", "json")).Alerts());
             Assert.Contains("cheops replicants check", status.Output, StringComparison.Ordinal);
         }
+    }
+
+    [Fact]
+    public async Task The_advised_unit_brings_lost_rules_back()
+    {
+        // The advice also has the replicas checked, which takes another site.
+        var settings = new Dictionary<string, string>
+        {
+            ["CHEOPS_SITE"] = "Site-2",
+            ["CHEOPS_SERVICES"] = "shop@127.0.0.1:18080=http://10.77.0.1:8080",
+            ["CHEOPS_DATA"] = Path.Combine(_directory, "other"),
+        };
+        await using var other = Daemon.Start([Places.Cheops, "agent"], settings, _network.Of(2));
+        await Wait.UntilAsync("the other agent serves", async () => (await AtOtherAsync("health")).ExitCode == 0, more: () => other.Log);
+        (await AtOtherAsync("join", (await CheopsAsync("invite", "Site-2")).Succeeded().Output.TrimEnd('\n'))).Succeeded();
+        await Wait.UntilAsync(
+            "it is up",
+            async () => (await CheopsAsync("status")).Output.Contains("2 of 2 sites up", StringComparison.Ordinal),
+            more: () => _agent.Log + other.Log);
+        var file = Path.Combine(_directory, "cheops.env");
+        await File.WriteAllLinesAsync(file, _environment.Select(static one => $"{one.Key}={one.Value}"));
+        var terminal = new Terminal(_agent, _environment, _network.Of(1)) { SettingsFile = file, User = AgentUser };
+
+        (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();
+        (await _network.RunAsync(1, "nft", "flush", "ruleset")).Succeeded();
+        Assert.Matches("(?s)-> 10.77.0.1:18080.*0 checked", await terminal.FollowAdviceAsync("CheopsRedirectionLost"));
+        Assert.Equal("via 1.1 Site-1 (shop)", await AskAsync(2));
+        await terminal.IsWellAsync();
+
+        Task<Ran> AtOtherAsync(params string[] arguments) =>
+            Commands.RunAsync(["ip", "netns", "exec", _network.Of(2), Places.Cheops, .. arguments], settings);
     }
 
     [Fact]
@@ -243,7 +253,8 @@ public sealed class RedirectTests : IAsyncLifetime
         Assert.Equal("via 1.1 Site-1 (shop)", await AskAsync(2, "10.77.0.1:18080"));
     }
 
-    private static string WithoutCounters(string rules) => Regex.Replace(rules, "packets [0-9]+ bytes [0-9]+", "");
+    private static string WithoutCounters(string rules) =>
+        global::System.Text.RegularExpressions.Regex.Replace(rules, "packets [0-9]+ bytes [0-9]+", "");
 
     [Fact]
     public async Task Held_rules_go_when_the_command_ends_and_others_stay()
