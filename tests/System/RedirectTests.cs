@@ -135,6 +135,37 @@ public sealed class RedirectTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_advised_unit_brings_lost_rules_back()
+    {
+        // The advice also has the replicas checked, which takes another site.
+        var settings = new Dictionary<string, string>
+        {
+            ["CHEOPS_SITE"] = "Site-2",
+            ["CHEOPS_SERVICES"] = "shop@127.0.0.1:18080=http://10.77.0.1:8080",
+            ["CHEOPS_DATA"] = Path.Combine(_directory, "other"),
+        };
+        await using var other = Daemon.Start([Places.Cheops, "agent"], settings, _network.Of(2));
+        await Wait.UntilAsync("the other agent serves", async () => (await AtOtherAsync("health")).ExitCode == 0, more: () => other.Log);
+        (await AtOtherAsync("join", (await CheopsAsync("invite", "Site-2")).Succeeded().Output.TrimEnd('\n'))).Succeeded();
+        await Wait.UntilAsync(
+            "it is up",
+            async () => (await CheopsAsync("status")).Output.Contains("2 of 2 sites up", StringComparison.Ordinal),
+            more: () => _agent.Log + other.Log);
+        var file = Path.Combine(_directory, "cheops.env");
+        await File.WriteAllLinesAsync(file, _environment.Select(static one => $"{one.Key}={one.Value}"));
+        var terminal = new Terminal(_agent, _environment, _network.Of(1)) { SettingsFile = file, User = AgentUser };
+
+        (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();
+        (await _network.RunAsync(1, "nft", "flush", "ruleset")).Succeeded();
+        Assert.Matches("(?s)-> 10.77.0.1:18080.*0 checked", await terminal.FollowAdviceAsync("CheopsRedirectionLost"));
+        Assert.Equal("via 1.1 Site-1 (shop)", await AskAsync(2));
+        await terminal.IsWellAsync();
+
+        Task<Ran> AtOtherAsync(params string[] arguments) =>
+            Commands.RunAsync(["ip", "netns", "exec", _network.Of(2), Places.Cheops, .. arguments], settings);
+    }
+
+    [Fact]
     public async Task An_instance_that_listens_at_all_addresses_gets_a_warning_while_redirection_is_wanted()
     {
         const string Warning = "the instance of wide listens at all addresses";
