@@ -236,7 +236,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             context.Transfers,
             new(context, groups, finder, Status, checks, repairs, outcomes, confirmation, divider, Index.Differences, Checking),
             new SiteRepairCommand(context, groups, finder, Checking, Fleets.Commands),
-            new DescribeCommand(parts.Site, finder, Status, checks, new(context, Index, search, needs, parts.Loans, parts.Lent), Checking),
+            new DescribeCommand(context, finder, Status, checks, new(context, Index, search, needs, parts.Loans, parts.Lent), Checking),
             new CheckCommand(context, finder, Index, checks, gone, Checking, _reports?.Hold, Fleets.Commands),
             siteCommands,
             new DeepAddition(context, groups, outcomes, finder, Index, needs, carrier, siteCommands, service => OfOneSite(service)),

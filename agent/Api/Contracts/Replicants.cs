@@ -71,6 +71,9 @@ internal sealed class FindingInfo
     /// get it.
     /// </summary>
     public Dictionary<string, Dictionary<string, string>>? Values { get; set; }
+
+    /// <summary>Only for a single replicant: what to do about a difference that no repair can end.</summary>
+    public string? Advice { get; set; }
 }
 
 /// <summary>One replicant, with its dependencies and unfinished operations.</summary>

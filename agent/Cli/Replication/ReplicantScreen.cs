@@ -135,6 +135,8 @@ internal static class ReplicantScreen
             "missing" or "differs" when replicant.Finding is { Wrong: [_, ..] wrong } => wrong.Contains(site)
                 ? [$"The replica at {site} is wrong. To repair it:", screen.Command("replicants repair", [.. name, "--site", site])]
                 : [],
+            "missing" or "differs" when replicant.Finding is { Advice: { } advice } =>
+                [$"{Text(advice)}. Then run:", screen.Command("replicants check", name)],
             "missing" or "differs" when replicant.Finding is not null =>
             [
                 "Name the site that is right, and the others get its replica:",

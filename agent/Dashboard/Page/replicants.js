@@ -152,7 +152,9 @@ function sitesCard(replicant, context, status) {
     <div class="foot">
       ${replicant.finding && html`<p>The replicant ${replicant.finding.summary}.</p>`}
       ${wrong.map(site => command(run("repair", "--site", site), `To give ${site} the acknowledged state, run this at any site`))}
-      ${wrong.length === 0 && replicas.some(one => one.tone === "bad" && ["missing", "differs"].includes(one.state))
+      ${replicant.finding?.advice && html`<p>${replicant.finding.advice}.</p>`}
+      ${wrong.length === 0 && !replicant.finding?.advice
+        && replicas.some(one => one.tone === "bad" && ["missing", "differs"].includes(one.state))
         && command(run("repair"), "To repair the others, run this at a site whose replica is right")}
       ${replicas.filter(one => one.state === "unconfirmed").map(one =>
         html`<div>${command(run("confirm"), `If the resource of this name at ${one.site} is the replica, run this there`)}</div>`)}

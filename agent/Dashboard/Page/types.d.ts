@@ -41,7 +41,7 @@ interface Replicant {
   finding?: Finding;
 }
 
-interface Finding { summary: string; wrong: string[] }
+interface Finding { summary: string; wrong: string[]; advice?: string }
 
 interface ReplicantDetail extends Replicant {
   needs: Need[]; neededBy: Need[]; moreNeededBy: boolean; operations: Operation[]; moreOperations: boolean;

@@ -1,15 +1,17 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Translation.Changes;
 
 namespace Cheops.Agent.Replication.Admin;
 
 /// <summary><c>cheops replicants PATH</c>: one replicant with its sites, needs and unfinished operations.</summary>
 internal sealed class DescribeCommand(
-    string site, ReplicantFinder finder, ReplicationStatus status, ReplicaChecks checks, ReplicantRelations relations,
+    ReplicationContext context, ReplicantFinder finder, ReplicationStatus status, ReplicaChecks checks, ReplicantRelations relations,
     SiteChecking checking)
 {
     /// <summary>Checks the replicas and reads this site's first, unless <c>look=0</c> asks for what is known already.</summary>
@@ -32,15 +34,16 @@ internal sealed class DescribeCommand(
         var activity = status.Activity(withFinished: false, request.Limit(), record.Key);
         var response = new ReplicantResponse
         {
-            Site = site,
+            Site = context.Site,
             Group = record.Group.ToString(),
             Needs = needs.Select(InfoOf),
             NeededBy = reliants.Select(InfoOf),
             MoreNeededBy = hasMoreReliants,
-            Operations = OperationInfos.Of(activity.Items, site),
+            Operations = OperationInfos.Of(activity.Items, context.Site),
             MoreOperations = activity.HasMore,
         };
         ReplicantInfos.Of(view, response).Finding?.Values = values;
+        response.Finding?.Advice = UnwritableParts.AdviceOn(context.ResourceOf(record), view.Finding!);
         return ApiAnswer.Json(200, response, request);
     }
 

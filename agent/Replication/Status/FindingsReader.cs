@@ -52,9 +52,7 @@ internal sealed class FindingsReader(
     private FindingVitals Describe(NamedFinding named, string site)
     {
         var (key, finding) = (named.Key, named.Finding.HasCulprit ? named.Finding.Among(one => one == site)! : named.Finding);
-        var advice = finding is { HasCulprit: false, Missing.IsEmpty: true } && index.Find(key) is { } record
-            ? UnwritableParts.AdviceOn(context.ResourceOf(record), finding.Fields)
-            : null;
+        var advice = index.Find(key) is { } record ? UnwritableParts.AdviceOn(context.ResourceOf(record), finding) : null;
         return new(site, key.Service, key.DisplayPath(), finding.Missing.Contains(site) ? "" : finding.Fields, finding.IsDrift)
         {
             Text = finding.Describe(),

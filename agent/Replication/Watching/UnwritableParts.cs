@@ -1,4 +1,5 @@
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Baselines;
 
 namespace Cheops.Agent.Replication.Watching;
 
@@ -7,6 +8,10 @@ internal static class UnwritableParts
 {
     public static IEnumerable<PartProfile> Of(ResourceProfile? kind) =>
         (kind?.Copy.Parts ?? []).Where(static part => part is { Resource: "", Add.IsEmpty: true });
+
+    /// <summary>What to do about a finding in such parts alone; null for any other.</summary>
+    public static string? AdviceOn(ResourceProfile? kind, Finding finding) =>
+        finding is { HasCulprit: false, Missing.IsEmpty: true } ? AdviceOn(kind, finding.Fields) : null;
 
     /// <summary>What to do about a difference in such parts alone; null for any other.</summary>
     /// <param name="kind">The kind of resource.</param>

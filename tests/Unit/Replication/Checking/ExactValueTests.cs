@@ -112,6 +112,9 @@ public sealed class ExactValueTests() : CheckedShops("""
         var finding = Assert.Single(VitalsAt("Site3").Findings);
         Assert.Contains("bypassing the agent", finding.Advice, StringComparison.Ordinal);
         Assert.Equal([$"cheops replicants check {Tea} -s shop"], finding.Commands);
+        var (_, screen) = await new Health.Terminals(Sites).RunAsync("Site3", $"cheops replicants {Tea}");
+        Assert.Contains(finding.Commands[0], screen, StringComparison.Ordinal);
+        Assert.DoesNotContain("replicants repair", screen, StringComparison.Ordinal);
         Assert.Contains("differ in branches. No repair", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
 
         (_heads["Site1"], _heads["Site3"]) = ("three", "three");
