@@ -33,7 +33,8 @@ internal static class RepairCommand
             You can run --site at any site. It takes a removed site that has joined again back into its groups,
             and refills a replaced machine, where Jobs then run again. It repairs only the fields that users
             wrote, so run 'cheops replicants check' afterwards. It lists what no read can copy, such as passwords
-            and volumes, and then exits with 1.
+            and volumes, and then exits with 1. It also lists the deleted resources that a snapshot has brought
+            back: delete those directly at the site's service, and repeat the command.
 
             At a site of a fleet, --site also overwrites the resources that differ from the edition, runs a
             failed Job again, and deletes the resources that the edition lacks. That includes the site's own

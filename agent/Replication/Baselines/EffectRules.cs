@@ -154,8 +154,8 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         return isOwn ? WatchMarks.Unshared : WatchMarks.Lacking;
     }
 
-    // A change past the agent between the deciding site's two reads looks like the request's work. Neither site is known to be wrong if this
-    // replica shows all that the request has written, or if no earlier action of this kind has altered the field.
+    // A change past the agent between the deciding site's two reads looks like the request's work. Neither site is known to be wrong if
+    // this replica shows all that the request has written, or if no earlier action of this kind has altered the field.
     private bool MayBeDriftThere(EffectField field, uint hash) =>
         field is { Role: EffectRole.Altered, After: not 0 } && hash == field.Before && (IsOfItem
             ? !written.HasOtherForm && written.Paths.Any() && written.Paths.All(written.IsAsWritten)

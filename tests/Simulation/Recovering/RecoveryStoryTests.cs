@@ -127,12 +127,11 @@ public sealed class RecoveryStoryTests
     public void Drift_that_passes_for_the_work_of_a_first_action_is_told_to_its_client()
     {
         var add = new Post(5_000, 0, First, "Site1", Booking.Add);
-        var outcomes = Enumerable.Range(0, 8).Select(step => World.Run(
-            ScenarioOf([Open(First), add, new Drift(5_005 + (5 * step), First, "Site1", Deletes: false)], "&", "&")
-                with { RepairsDrift = true }));
+        var outcomes = Enumerable.Range(0, 8).Select(step => new Drift(5_005 + (5 * step), First, "Site1", Deletes: false))
+            .Select(drift => World.Run(ScenarioOf([Open(First), add, drift], "&", "&") with { RepairsDrift = true }));
         var wrong = outcomes.Where(outcome => !outcome.Violations.IsEmpty).ToList();
         Assert.NotEmpty(wrong);
-        Assert.All(wrong, outcome => Assert.Contains("differs from Site1 in spec.fixed", Telling.StoryOf(outcome), StringComparison.Ordinal));
+        Assert.All(wrong, one => Assert.Contains("differs from Site1 in spec.fixed", Telling.StoryOf(one), StringComparison.Ordinal));
     }
 
     private static void AssertWrongAndTold(IEnumerable<Outcome> outcomes, string warning)
