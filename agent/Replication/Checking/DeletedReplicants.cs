@@ -34,7 +34,7 @@ internal sealed class DeletedReplicants(ReplicationContext context, GroupRegistr
     /// <exception cref="IOException">The service or the group cannot be asked.</exception>
     public async Task<SiteRepairResult> RepairAsync(ISiteGroup group, ReplicantKey key, RepairMode mode, CancellationToken cancellation)
     {
-        if (mode == RepairMode.DryRun) return new(RepairState.Wrong, $"was deleted, and may exist at {Site}");
+        if (mode == RepairMode.DryRun) return new(RepairState.Wrong, $"is no replicant any more, and may exist at {Site}");
 
         // The rest of the log may create the replicant again.
         await group.BarrierAsync(cancellation);
@@ -43,13 +43,7 @@ internal sealed class DeletedReplicants(ReplicationContext context, GroupRegistr
         {
             var path = operation.IsGivenUp ? key.ItemPath() : RevivedPathIn(operation);
             if (path is null) return LeftToPerson(operation, Site);
-            if (!await IsGoneAsync(operation, path, cancellation))
-            {
-                return new(
-                    RepairState.Unrepaired,
-                    $"the resource was deleted, but {path} may exist at {Site}. Delete it directly at that site's service, and repeat "
-                    + $"the repair. To keep it there, run {SkipOf(operation, Site)}");
-            }
+            if (!await IsGoneAsync(operation, path, cancellation)) return new(RepairState.Unrepaired, AdviceOn(operation, path));
 
             await SupersededFailures.SkipAsync(group, [operation], [Site], cancellation);
             result = new(RepairState.Repaired, $"the deleted resource is gone at {Site} too");
@@ -68,6 +62,13 @@ internal sealed class DeletedReplicants(ReplicationContext context, GroupRegistr
         && lapse.Key.ItemPath(Uri.UnescapeDataString(path[(lapse.Key.Collection.Length + 1)..])) == path
             ? path
             : null;
+
+    // A replicant also ends here when the site leaves it and keeps its replica. Only a lapse proves a deletion.
+    private string AdviceOn(OperationView operation, string path) => operation.IsGivenUp
+        ? $"a change that was given up may have reached {path} at {Site}, which is no replica. Look at that resource, then run "
+            + SkipOf(operation, Site)
+        : $"the resource was deleted, but {path} may exist at {Site}. Delete it directly at that site's service, and repeat the repair. "
+            + $"To keep it there, run {SkipOf(operation, Site)}";
 
     private static string SkipOf(OperationView operation, string site) => $"'cheops operations skip {operation.Id} --site {site}'";
 

@@ -1,6 +1,5 @@
 using Cheops.Raft;
 using Cheops.Raft.Protocol;
-using Cheops.Tests.Unit.Running;
 
 namespace Cheops.Tests.Unit.Groups;
 

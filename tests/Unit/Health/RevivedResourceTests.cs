@@ -77,6 +77,24 @@ public sealed class RevivedResourceTests
         Assert.Contains(X, shops["Site3"].Held.Keys);
     }
 
+    [Fact]
+    public async Task A_replica_that_its_site_has_kept_is_not_to_be_deleted_for_a_change_that_was_given_up()
+    {
+        await using var shops = await RestorableShops.StartAsync();
+        var sites = new AdvisedSites(shops);
+        await sites.StockAsync("&", more: 0);
+        shops["Site3"].LosesNextResponse = true;
+        await shops.AskAsync("Site3", "PATCH", X, """{"given":"up"}""");
+        await shops.ChangeAsync("PATCH", X, """{"n":1}""");
+        await shops.LeaveOutAsync("Site1", X, "Site3");
+        await sites.PassAsync(60);
+
+        var (_, output) = await sites.RunAsync("Site1", Repair);
+        Assert.Contains($"may have reached {X} at Site3", output, StringComparison.Ordinal);
+        await sites.FollowAsync("Site1", output.Split('\'')[^2]);
+        await sites.UntilWellAsync();
+    }
+
     private static async Task RestoreAsync(AdvisedSites sites, string[] deleted, string? changed = null)
     {
         var shops = sites.Shops;
