@@ -29,12 +29,20 @@ internal sealed class LaneWatch(Func<Task<bool?>> probe, Action dead, TimeProvid
     private long? _probedAt;
     private long? _reportedAt;
     private int _lost;
+    private bool _wasUp;
 
     /// <summary>How much longer than on a fast line it may take to connect a lane.</summary>
     public TimeSpan SetupTime { get; set; }
 
     /// <summary>Nobody has got something that was sent over the link.</summary>
     public void Missed() => _isInDoubt = true;
+
+    /// <summary>Whether the link is up. After each cut one lane may come later than the other, so those losses do not add up.</summary>
+    public void Note(bool isUp)
+    {
+        if (_wasUp && !isUp) _lost = 0;
+        _wasUp = isUp;
+    }
 
     /// <summary>The other site was heard on this link. One call at a time.</summary>
     public void Heard()

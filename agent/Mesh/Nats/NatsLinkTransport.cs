@@ -141,6 +141,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     /// </remarks>
     public void Tick(bool isUp, TimeSpan heartbeat)
     {
+        _watch?.Note(isUp);
         var hasHeard = Interlocked.Exchange(ref _hasHeard, false);
         if (_silence.IsDue(isUp || hasHeard)) SubscribeAgain(LinkLane.Control, LinkLane.Bulk);
     }

@@ -67,6 +67,22 @@ public sealed class LaneWatchTests
     }
 
     [Fact]
+    public void A_lane_that_comes_late_after_each_cut_is_not_dead()
+    {
+        for (var cut = 0; cut < 5; cut++)
+        {
+            _watch.Note(isUp: true);
+            Hear(1);
+            _watch.Note(isUp: false);
+            _time.Advance(LaneWatch.Interval);
+        }
+
+        Assert.Equal((5, 0), (_probes, _reports));
+        _watch.Note(isUp: true);
+        Assert.Equal((8, 1), Hear(21));
+    }
+
+    [Fact]
     public void A_restart_that_did_not_help_is_repeated_after_an_hour_and_one_that_did_when_needed()
     {
         Assert.Equal(1, Hear(3620).Reports);
