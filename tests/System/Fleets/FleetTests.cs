@@ -110,6 +110,9 @@ public sealed class FleetTests : Chain
         if (!losesService)
         {
             // A backup has no record of a fleet's resources, so a person lets the fleet take over one that differs.
+            // The shop may fail on the first edition before the second is signed, and then counts as not heard for a moment.
+            await UntilFleetAsync(
+                Office, "it fails on the second edition", fleet => (int?)fleet["edition"] == 2 && (int?)fleet["waves"]?[0]?["failed"] == 1);
             Assert.Contains("repair", await Office.FollowAdviceAsync("CheopsFleetSitesFailed"), StringComparison.Ordinal);
             await RunAsync(Office, "replicants", "repair", "--site", "shop-1");
         }
