@@ -42,7 +42,7 @@ internal sealed class DeletedReplicants(ReplicationContext context, GroupRegistr
         foreach (var operation in group.BacklogOf(key).Failed.Where(IsLeft))
         {
             var path = operation.IsGivenUp ? key.ItemPath() : RevivedPathIn(operation);
-            if (path is null) return LeftToPerson(operation, Site);
+            if (path is null) return LeftToPerson(operation);
             if (!await IsGoneAsync(operation, path, cancellation)) return new(RepairState.Unrepaired, AdviceOn(operation, path));
 
             await SupersededFailures.SkipAsync(group, [operation], [Site], cancellation);
@@ -52,9 +52,9 @@ internal sealed class DeletedReplicants(ReplicationContext context, GroupRegistr
         return result;
     }
 
-    /// <summary>The result for an operation whose resource no read can look for.</summary>
-    public static SiteRepairResult LeftToPerson(OperationView operation, string site) => new(
-        RepairState.Unrepaired, $"a deleted resource may exist at {site} again. Delete it there, then run {SkipOf(operation, site)}");
+    // No read can look for the resource.
+    private SiteRepairResult LeftToPerson(OperationView operation) => new(
+        RepairState.Unrepaired, $"a deleted resource may exist at {Site} again. Delete it there, then run {SkipOf(operation)}");
 
     /// <summary>Where the resource of a lapse may exist again; null when that is not known, or is no path of its collection.</summary>
     private static string? RevivedPathIn(OperationView lapse) =>
@@ -66,11 +66,11 @@ internal sealed class DeletedReplicants(ReplicationContext context, GroupRegistr
     // A replicant also ends here when the site leaves it and keeps its replica. Only a lapse proves a deletion.
     private string AdviceOn(OperationView operation, string path) => operation.IsGivenUp
         ? $"a change that was given up may have reached {path} at {Site}, which is no replica. Look at that resource, then run "
-            + SkipOf(operation, Site)
+            + SkipOf(operation)
         : $"the resource was deleted, but {path} may exist at {Site}. Delete it directly at that site's service, and repeat the repair. "
-            + $"To keep it there, run {SkipOf(operation, Site)}";
+            + $"To keep it there, run {SkipOf(operation)}";
 
-    private static string SkipOf(OperationView operation, string site) => $"'cheops operations skip {operation.Id} --site {site}'";
+    private string SkipOf(OperationView operation) => $"'cheops operations skip {operation.Id} --site {Site}'";
 
     private async Task<bool> IsGoneAsync(OperationView operation, string path, CancellationToken cancellation)
     {

@@ -66,7 +66,8 @@ internal sealed class LeftoverReplicas(ReplicationContext context, ResourceIndex
         var more = left.Count > NamedMax ? $" and {left.Count - NamedMax} more, which the log names" : "";
         context.Events.Publish(new DataDamaged(
             $"{site} {cause}: {string.Join(", ", left.Take(NamedMax))}{more}. "
-            + $"They are not replicated. If the other sites lack them, delete them at {site}"));
+            + $"They are not replicated. If the other sites lack them or have created them again, delete them at {site}"
+            + " before a repair, which would adopt an equal one"));
     }
 
     private async Task<bool> MayExistAsync(ReplicantRecord record)

@@ -172,7 +172,7 @@ internal sealed class ReplicaVerifier(CheckingParts parts)
         ImmutableArray<ReplicaObservation> others = [];
         if (own?.Content is { } content)
         {
-            if (own.IsOtherThan(record, _context)) return NoReplica("another resource has the replica's id there");
+            if (own.IsOtherThan(record, _context)) return await ReportOtherAsync(group, replica, localId);
             var described = (reader with { Replicant = own.Key }).WithBody(JsonTree.BytesOf(content.Item));
             var holders = group.RemainingSites.Where(site => site != Site && record.LocalIds.ContainsKey(site));
             others = await _probe.ObserveAsync(new ContentProbe(described, Comparison.Whole, content) { IsPatient = true }, holders);
@@ -191,6 +191,14 @@ internal sealed class ReplicaVerifier(CheckingParts parts)
             return await JudgeComparisonAsync(replica, record, own, reader, others.RemoveAll(other => backlog.HasFailedAt(other.Site)));
         await ReportOthersBehindAsync(group, replica, record, others);
         return null;
+    }
+
+    // The replicant was deleted and created again after the restored state. Its predecessor may look equal, and must not be adopted.
+    private async Task<ServiceResult> ReportOtherAsync(ISiteGroup group, UnverifiedReplica replica, string localId)
+    {
+        if (replica.Suspicion.HasFlag(Suspicion.Deleted) && replica.LocalId == localId)
+            await TryReportAsync(group, replica, Revived(replica.Key.ItemPath(localId)));
+        return NoReplica("another resource has the replica's id there");
     }
 
     private static bool DiffersOnlyIn(ReplicaObservation other, IEnumerable<FieldPath> fields) =>
@@ -275,10 +283,11 @@ internal sealed class ReplicaVerifier(CheckingParts parts)
         var path = key.ItemPath(localId);
         var reply = await _instance.Reader.GetAsync(
             ReadOf(replica), path, ReadOptions.WithFallback | ReadOptions.Outline, _context.Closing);
-        return FinalResponse(reply) is { Status: 404 or 410 }
-            ? null
-            : Behind($"the deleted resource {path} may exist there again. Delete it at {Site}, then skip this operation");
+        return FinalResponse(reply) is { Status: 404 or 410 } ? null : Revived(path);
     }
+
+    private ServiceResult Revived(string path) =>
+        Behind($"the deleted resource {path} may exist there again. Delete it at {Site}, then skip this operation");
 
     // False when the group cannot record it. This site then goes on showing the replica as unverified.
     private async Task<bool> TryReportAsync(ISiteGroup group, UnverifiedReplica replica, ServiceResult found)

@@ -65,23 +65,15 @@ internal sealed class SiteRecovery(
             return mode == RepairMode.DryRun ? Wrong($"is in doubt at {site}") : await EndDoubtAsync(request, doubt, cancellation);
 
         if (result.State != RepairState.Right) return result;
+
+        // A later create may have adopted the deleted resource, whose password or contents no comparison shows.
         if (backlog.Failed.FirstOrDefault(one => Lapses.IsRevivedAt(one, site)) is { } revival)
-            return mode == RepairMode.DryRun ? Wrong($"had come back at {site}") : await EndRevivalAsync(request, revival, cancellation);
+            return new(RepairState.Unrepaired, Lapses.AdviceOnPredecessor(revival));
 
         // The verdict has found this site's replica equal, so it is a source unless it lacks something too.
         if (backlog.HasFailedAt(context.Site)) return result;
         if (backlog.Failed.FirstOrDefault(one => one.Origin == site && Lapses.IsBehind(one)) is not { } lapse) return result;
         return mode == RepairMode.DryRun ? Wrong($"is behind at {site}") : await EndLapseAsync(request, lapse, cancellation);
-    }
-
-    // The replicant was created again. Its replica may be the resource that had come back, which nobody must delete then.
-    private static async Task<SiteRepairResult> EndRevivalAsync(RepairRequest request, OperationView lapse, CancellationToken cancellation)
-    {
-        var site = request.Target;
-        if (request.Record!.LocalIds.GetValueOrDefault(site) is not { } id || request.Key.ItemPath(id) != Lapses.RevivedIn(lapse))
-            return DeletedReplicants.LeftToPerson(lapse, site);
-        await SupersededFailures.SkipAsync(request.Group, [lapse], [site], cancellation);
-        return new(RepairState.Repaired, "the deleted resource was created again, and is equal at all sites");
     }
 
     // Whether the lost machine has executed a change does not matter where the resource is gone. A copy then has all changes.

@@ -53,6 +53,11 @@ internal static class Lapses
     public static bool IsRevivedAt(OperationView operation, string site) =>
         operation.StepAt(site) == SiteStep.Failed && KindOf(operation) == LapseKind.Revived;
 
+    /// <summary>What a person must do about such a lapse of a replicant that was created again.</summary>
+    public static string AdviceOnPredecessor(OperationView lapse) =>
+        $"{lapse.Origin} may still have the deleted resource that had this name before. Delete it directly at that site's service, "
+        + $"and repeat the command. If the resource there is right, run 'cheops operations skip {lapse.Id} --site {lapse.Origin}'";
+
     /// <summary>What a lapse of <see cref="LapseKind.Revived"/> says in the place of the resource's path; empty for nothing.</summary>
     public static string RevivedIn(OperationView lapse) =>
         lapse.ResultAt(lapse.Origin)!.Excerpt.Split([$"{Deleted} ", " may exist there again."], StringSplitOptions.None) is [_, var path, _]

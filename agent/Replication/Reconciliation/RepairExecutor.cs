@@ -56,6 +56,8 @@ internal sealed class RepairExecutor
         var (facts, unusable) = await _observer.ObserveAsync(request, known, cancellation);
         if (facts is null) return unusable!;
 
+        if (await WhyNotPastRevivedAsync(facts, cancellation) is { } revived) return new(null, revived, facts.Observations);
+
         var plan = RepairPlanner.Plan(_site, request, facts.Record, facts.Observations, facts.WhyNeverCopied);
         if ((WhyNoSource(request, known, plan) ?? await _obstacles.WhyNotCarriedOutAsync(facts, plan)) is { } refusal)
             return new(null, refusal, facts.Observations);
@@ -120,6 +122,21 @@ internal sealed class RepairExecutor
             return new(null, ReplicationProblems.NotAdopted(
                 $"the replica of {known.Key} at {_site} is behind. Run the command at another site. "
                 + "If this replica is right, first skip its failed operation (see 'cheops operations')", 409));
+        }
+
+        return null;
+    }
+
+    // What a snapshot has brought back under the replicant's name may look equal. Its lapse ends when the site has no such resource.
+    private static async Task<Problem?> WhyNotPastRevivedAsync(RepairFacts facts, CancellationToken cancellation)
+    {
+        foreach (var seen in facts.Observations)
+        {
+            if (facts.Failed.FirstOrDefault(one => Lapses.IsRevivedAt(one, seen.Site)) is not { } lapse) continue;
+            if (seen is { Condition: ReplicaCondition.Same or ReplicaCondition.Differs, IsReplica: false })
+                return ReplicationProblems.NotAdopted(Lapses.AdviceOnPredecessor(lapse), 409);
+            if (seen.Condition == ReplicaCondition.Missing)
+                await SupersededFailures.SkipAsync(facts.Group, [lapse], [seen.Site], cancellation);
         }
 
         return null;

@@ -64,7 +64,7 @@ public sealed class RevivedResourceTests
     }
 
     [Fact]
-    public async Task A_resource_that_was_created_again_is_not_to_be_deleted()
+    public async Task A_deleted_resource_that_a_later_create_has_adopted_is_left_to_the_person()
     {
         await using var shops = await RestorableShops.StartAsync();
         var sites = new AdvisedSites(shops);
@@ -72,9 +72,67 @@ public sealed class RevivedResourceTests
         await RestoreAsync(sites, [X]);
         await shops.ChangeAsync("POST", "/v1/names", """{"name":"x","n":0}""", RestorableShops.All);
 
-        await sites.FollowAsync("Site1", Repair);
+        var (exitCode, output) = await sites.RunAsync("Site1", Repair);
+        Assert.True(exitCode == 1 && output.Contains("may still have the deleted resource", StringComparison.Ordinal), output);
+        await sites.FollowAsync("Site1", output.Split('\'')[^2]);
         await sites.UntilWellAsync();
         Assert.Contains(X, shops["Site3"].Held.Keys);
+    }
+
+    [Theory]
+    [InlineData("&", 0)]
+    [InlineData("&", 1)]
+    [InlineData("&&", 0)]
+    public async Task A_deleted_resource_is_not_adopted_as_its_successor(string by, int n)
+    {
+        await using var shops = await RestorableShops.StartAsync();
+        var sites = await RestoreBeforeSuccessorAsync(shops, by, n);
+
+        for (var run = 0; run < 2; run++)
+        {
+            var (exitCode, output) = await sites.RunAsync("Site1", Repair);
+            Assert.True(exitCode == 1 && output.Contains("may still have the deleted resource", StringComparison.Ordinal), output);
+        }
+
+        shops["Site3"].Held = shops["Site3"].Held.Remove(X);
+        await sites.FollowAsync("Site1", Repair);
+        await sites.UntilWellAsync();
+        Assert.Equal($"{n}", shops["Site3"].ValueOf(X, "n"));
+    }
+
+    [Fact]
+    public async Task An_incident_names_a_deleted_resource_in_the_place_of_a_merged_successor()
+    {
+        await using var shops = await RestorableShops.StartAsync();
+        await RestoreBeforeSuccessorAsync(shops, "&~", 0);
+        Assert.Matches($"shop {X}.*created them again, delete them at Site3", Assert.Single(shops.Sites["Site3"].Incidents.All).Summary);
+    }
+
+    // Only its creation time tells the first x from the second.
+    private static async Task<AdvisedSites> RestoreBeforeSuccessorAsync(RestorableShops shops, string by, int n)
+    {
+        var (sites, agent) = (new AdvisedSites(shops), shops.Sites["Site3"]);
+        CreatedOn(1, [.. Names]);
+        await sites.StockAsync(by, more: 0);
+        var (data, held, merged) = (await shops.StopAsync("Site3"), shops["Site3"].Held, agent.MergeLog?.Copy(new Random(1)));
+        await shops.StartAsync("Site3", data);
+        await sites.PassAsync(2);
+        await shops.ChangeAsync("DELETE", X);
+        await sites.PassAsync(2);
+        CreatedOn(2, [.. Names]);
+        await shops.ChangeAsync("POST", "/v1/names", $$"""{"name":"x","n":{{n}}}""", string.Join($" {by} ", Names));
+        await sites.PassAsync(2);
+        await shops.StopAsync("Site3");
+        (shops["Site3"].Held, agent.MergeLog) = (held, merged);
+        CreatedOn(1, "Site3");
+        await shops.StartAsync("Site3", data);
+        await sites.PassAsync(30);
+        return sites;
+
+        void CreatedOn(int day, params string[] at)
+        {
+            foreach (var site in at) shops[site].Bulk = $"\"created_at\":\"2100-01-0{day}T00:00:00Z\"";
+        }
     }
 
     [Fact]
