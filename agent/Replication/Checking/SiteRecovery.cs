@@ -70,11 +70,20 @@ internal sealed class SiteRecovery(
         if (backlog.Failed.FirstOrDefault(one => Lapses.IsRevivedAt(one, site)) is { } revival)
             return new(RepairState.Unrepaired, Lapses.AdviceOnPredecessor(revival));
 
-        // The verdict has found this site's replica equal, so it is a source unless it lacks something too.
-        if (backlog.HasFailedAt(context.Site)) return result;
         if (backlog.Failed.FirstOrDefault(one => one.Origin == site && Lapses.IsBehind(one)) is not { } lapse) return result;
+
+        // The verdict has found this site's replica equal, so it is a source unless it lacks something too.
+        if (backlog.HasFailedAt(context.Site)) return ToSoundSite(request, backlog);
         return mode == RepairMode.DryRun ? Wrong($"is behind at {site}") : await EndLapseAsync(request, lapse, cancellation);
     }
+
+    private SiteRepairResult ToSoundSite(RepairRequest request, ReplicantBacklog backlog) =>
+        request.Group.RemainingSites
+            .FirstOrDefault(one => request.Record!.LocalIds.ContainsKey(one) && !backlog.HasFailedAt(one) && context.IsUp(one)) is { } sound
+            ? new(RepairState.Postponed, $"the replica at {context.Site} may lack a change") { Source = sound }
+            : new(
+                RepairState.Unrepaired,
+                $"each site that is up may lack a change. Name the right site: {request.Key.Advice("repair", "--from", "SITE")}");
 
     // Whether the lost machine has executed a change does not matter where the resource is gone. A copy then has all changes.
     private async Task<SiteRepairResult> EndDoubtAsync(RepairRequest request, OperationView doubt, CancellationToken cancellation)

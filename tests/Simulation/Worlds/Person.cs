@@ -18,13 +18,16 @@ internal static class Person
 {
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(5);
 
+    /// <summary>From which round on a replica that is behind is repaired. Until then, a late deletion or move may end its lapse.</summary>
+    private const int RepairRound = 12;
+
     /// <summary>Begins.</summary>
     public static void BeginAt(World world, IReadOnlyCollection<Site> sites) => world.Watch("the person", RunAsync(world, sites));
 
     private static async Task RunAsync(World world, IReadOnlyCollection<Site> sites)
     {
         var retried = new HashSet<(string, OperationId)>();
-        while (true)
+        for (var round = 1; ; round++)
         {
             await Task.Delay(Pause, world.Clock);
             foreach (var site in sites.Where(site => site.Replication is not null))
@@ -41,6 +44,7 @@ internal static class Person
                     else if (state.Key.Service == Vaults.Service) await ResolveSafeAsync(world, site, state.View, retried);
                     else if (state.View.IsUnverifiedAt(site.Name)) await TakeBackAsync(world, site, runner, state);
                     else if (state.StepAt(site.Name) == SiteStep.InDoubt) await ResolveAsync(world, site, runner, state);
+                    else if (round >= RepairRound && !world.IsJudged) await MendIfBehindAsync(world, site, state);
                 }
 
                 foreach (var merged in Vaults.OpenMergesAt(site)) await ResolveSafeAsync(world, site, merged, retried);
@@ -157,6 +161,10 @@ internal static class Person
         if (executed is not null) site.Service.TakeBack(executed.Replicant, executed.Operation);
         await ResolveAsync(world, site, state, "skip", $"{name} given up");
     }
+
+    // A site that has lost its data may find a change that was given up in its replica, and reports that as a lapse too.
+    private static Task MendIfBehindAsync(World world, Site site, OperationState state) =>
+        state.View.Origin == site.Name && Lapses.IsBehind(state.View) ? MendAsync(world, site, state) : Task.CompletedTask;
 
     private static async Task MendAsync(World world, Site site, OperationState state)
     {

@@ -173,6 +173,21 @@ public sealed partial class AdviceTests
         await sites.UntilWellAsync();
     }
 
+    // From seed 888452 with --changes 1 and --herds 1.
+    [Fact]
+    public async Task The_repair_of_one_replicant_ends_its_lapse_also_at_the_site_that_is_behind()
+    {
+        await using var shops = await RestorableShops.StartAsync();
+        var sites = new AdvisedSites(shops);
+        await sites.StockAsync("&");
+        await RestoreAroundAsync(sites, "Site3", () => shops.ChangeAsync("PATCH", X, """{"n":1}"""));
+        await sites.UntilAsync("Site1", "CheopsOperationFailed");
+        await shops.ChangeAsync("PATCH", X, """{"n":2}""");
+
+        await sites.FollowAsync("Site3", $"cheops replicants repair {X} --site Site3");
+        await sites.UntilWellAsync();
+    }
+
     [Fact]
     public async Task A_deleted_resource_that_a_snapshot_has_brought_back_is_left_to_the_person()
     {
