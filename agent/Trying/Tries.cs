@@ -62,6 +62,8 @@ internal sealed class Tries(TimeProvider time) : IRequestObserver
             Path = Encoding.ASCII.GetString(exchange.Path),
             Query = ParametersOf(Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target))),
             Earlier = watching.WritesTo(service),
+            Lists = watching.ListsOf(service),
+            Collections = watching.CollectionsOf(service),
             Kind = KindOf(exchange.MatchIn(profile)),
         };
         watching.NoteBegun();

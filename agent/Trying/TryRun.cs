@@ -20,9 +20,13 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
     /// <summary>Most lines that wait for the command to ask.</summary>
     private const int UntoldMax = 10_000;
 
+    /// <summary>Most of the client's lists that are read again before a write.</summary>
+    private const int ListsMax = 4;
+
     private readonly Lock _gate = new();
     private readonly List<Observation> _kept = [];
     private readonly List<TriedRequestInfo> _untold = [];
+    private readonly Dictionary<string, ObservedCollections> _collections = [];
     private long _askedAt = time.GetTimestamp();
     private long _keptSize;
     private int _left;
@@ -41,6 +45,20 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
     public ImmutableArray<Observation> WritesTo(string service)
     {
         lock (_gate) return [.. _kept.Where(seen => seen.Item.Length > 0 && seen.Profile.Name == service)];
+    }
+
+    public ImmutableArray<string> ListsOf(string service)
+    {
+        lock (_gate)
+        {
+            var lists = _kept.Where(seen => seen is { IsJoined: true, Method: "GET" } && seen.Profile.Name == service);
+            return [.. lists.Select(static seen => seen.Path.TrimEnd('/')).Distinct().TakeLast(ListsMax)];
+        }
+    }
+
+    public ObservedCollections CollectionsOf(string service)
+    {
+        lock (_gate) return _collections.TryGetValue(service, out var known) ? known : _collections[service] = new();
     }
 
     public void NoteBegun() => Interlocked.Increment(ref _running);
@@ -110,12 +128,19 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
         : header("Cheops-Replicas") ?? header("Cheops-Plan")?.Replace(";outcome=answered;status=", "=", StringComparison.Ordinal)
             ?? (seen.IsRefused ? "" : seen.Sites);
 
+    // That a site was slow is no finding, but what it has said since then is.
+    private static string[] RemainingWarnings(Observation seen, IEnumerable<string> sent) =>
+    [
+        .. sent.Where(text => !seen.LateSites.Any(site => text.Contains($" at {site}: ", StringComparison.Ordinal)))
+            .Union(seen.LateWarnings),
+    ];
+
     // A parameter's value may be a credential.
     private static TriedRequestInfo LineOf(Observation seen, Problem? failure)
     {
         var headers = Encoding.UTF8.GetString(seen.Headers.Span).Split("\r\n").Select(static line => line.Split(": ", 2)).ToList();
-        string[] warnings =
-            [.. headers.Where(static header => header is ["Warning", _]).SelectMany(static header => WarningHeader.TextsIn(header[1]))];
+        var warnings = RemainingWarnings(
+            seen, headers.Where(static header => header is ["Warning", _]).SelectMany(static header => WarningHeader.TextsIn(header[1])));
         var sites = SitesOf(seen, name => headers.Find(header => header.Length == 2 && header[0] == name)?[1]);
         var kind = seen.Kind?.Name ?? "";
         return new()
@@ -129,7 +154,7 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
             Replicas = seen.Ending == Ending.None ? "" : seen.Ending.ToString().ToLowerInvariant(),
             Detail = failure?.Detail ?? seen.Difference,
             Warnings = warnings,
-            Clean = failure is null && seen.Ending is Ending.None or Ending.Equal,
+            Clean = failure is null && warnings.Length == 0 && seen.Ending is Ending.None or Ending.Equal,
         };
     }
 }

@@ -41,17 +41,20 @@ internal static class TryCommand
 
             Then:
               - Copy the file of --save to each site, name it in CHEOPS_PROFILES, and restart the agents.
-              - Run the command again with new resource names, until it ends with "clean".
+              - Run the command again with new resource names, until it ends with "clean", or with what cannot
+                be replicated. That usually takes two or three runs.
               - Delete the resources that the runs have created.
 
             To extend a built-in profile, first write it to the file with 'cheops profile show'.
 
             The agent watches every request with this scope, including other users'. So a client that ignores
             http_proxy can use a listener with the scope. Lines come from the first 1000 requests. A field
-            inside an array gets no line: add it to siteSpecific by hand, as in devices[].id.
+            inside an array gets no line, unless it has the resource's own id: add it to siteSpecific by hand,
+            as in devices[].id.
 
-            The exit code is that of COMMAND. If COMMAND succeeds but the run is not clean, it is 1. A run with
-            & is clean only if it has replicated a change.
+            The exit code is that of COMMAND. If COMMAND succeeds but the run is not clean, it is 1. A run is
+            clean only if no Warning remains, the sites' collections have grown and shrunk alike, and nothing
+            that it has deleted is left. With & it must also have replicated a change.
             """,
         Options = [Scope, Save, CommonOptions.Api, CommonOptions.EnvFile],
         Rest = "COMMAND [ARGUMENT…]",

@@ -24,6 +24,15 @@ internal sealed record ObservedRead(int Status, ReadOnlyMemory<byte> Body)
 
     /// <summary>The item; null unless the read has shown a JSON object.</summary>
     public JsonObject? Document => Status == 200 ? field ??= ResourceView.DocumentIn(Body.Span) as JsonObject : null;
+
+    /// <summary>Whether there is no such item. Some services say so with a 200.</summary>
+    public bool ShowsNothing => Status is 404 or 410 || (Status == 200 && Body.Span.Trim(" \r\n"u8).SequenceEqual("null"u8));
+
+    /// <summary>The number of elements on all pages, if a header has it.</summary>
+    public long? Total { get; init; }
+
+    /// <summary>Whether a header names a further page.</summary>
+    public bool HasNextPage { get; init; }
 }
 
 /// <summary>What <c>cheops profile try</c> has seen of one request. Each stage of the request fills in its part.</summary>
@@ -42,6 +51,15 @@ internal sealed class Observation
     /// <summary>The run's earlier writes to the same service, oldest first.</summary>
     public ImmutableArray<Observation> Earlier { get; init; } = [];
 
+    /// <summary>The paths of the last joined lists that the run has read from the same service.</summary>
+    public ImmutableArray<string> Lists { get; init; } = [];
+
+    /// <summary>What the run knows of the service's collections.</summary>
+    public ObservedCollections Collections { get; init; } = new();
+
+    /// <summary>Those of <see cref="Lists"/> that show a resource from another path, each with that resource's create.</summary>
+    public ImmutableArray<(string List, Observation Create)> Listed { get; set; } = [];
+
     /// <summary>The kind that the profile has recognized; null for none, and for conventions.</summary>
     public ResourceProfile? Kind { get; set; }
 
@@ -50,6 +68,12 @@ internal sealed class Observation
 
     /// <summary>The agent's own headers of the response, each with its CR LF.</summary>
     public ReadOnlyMemory<byte> Headers { get; set; }
+
+    /// <summary>The sites that have executed it only after the response's headers were settled.</summary>
+    public ImmutableArray<string> LateSites { get; set; } = [];
+
+    /// <summary>The warnings that those headers would have had by then.</summary>
+    public ImmutableArray<string> LateWarnings { get; set; } = [];
 
     /// <summary>What each site has done with it, for a person.</summary>
     public string Sites { get; set; } = "";
@@ -82,6 +106,15 @@ internal sealed class Observation
     public bool HasMadePart { get; set; }
 
     public bool IsCreate { get; set; }
+
+    /// <summary>Whether a later write has removed the item at this site.</summary>
+    public bool IsGone { get; set; }
+
+    /// <summary>Whether the service has responded with 202, and the profile does not say how to learn of the change's end.</summary>
+    public bool IsOnlyAccepted { get; set; }
+
+    /// <summary>The member <c>task</c> that a read of the response's task supports; null for none.</summary>
+    public JsonObject? Task { get; set; }
 
     public ReadOnlyMemory<byte> Sent { get; set; }
 

@@ -67,7 +67,7 @@ internal sealed class ObservedFields
             select Leaves.TextOf(leaf.Path)).Distinct(),
     ];
 
-    private static bool IsSecret(string name) =>
+    public static bool IsSecret(string name) =>
         name == "key" || Array.Exists(SecretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
 
     // Many clients send a whole structure, with blanks or with what they have read in the fields that the service sets.

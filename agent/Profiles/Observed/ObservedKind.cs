@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Profiles.Observed;
 
@@ -26,7 +27,9 @@ internal sealed class ObservedKind
             : ObservedForm.ViewOf(writes);
         _view = _known?.View ?? found;
         if (_known is null) AddPaths(item);
-        if (_known is null) NoteKeptByDeletion();
+        NoteKeptByDeletion();
+        AddSelfReferences();
+        NoteSecretId();
         if (_known?.RenamedBy is null) NoteRenaming();
         if (found is not null) AddView(found);
         else if (_view is null && writes.Exists(ObservedForm.IsReadInList)) Members["read"] = new JsonObject();
@@ -68,10 +71,41 @@ internal sealed class ObservedKind
 
     private void NoteKeptByDeletion()
     {
-        if (!_writes.Exists(static write => write is { Method: "DELETE", Here.Status: 200 } && write.Item == write.Path.TrimEnd('/')))
+        if (_known is { EndsLater: true } || _known?.Operations.Any(static operation => operation.Keeps) == true) return;
+        if (!_writes.Exists(static write => write is { Method: "DELETE", IsOnlyAccepted: false, Here: { Status: 200, ShowsNothing: false } }
+            && write.Item == write.Path.TrimEnd('/')))
+        {
             return;
+        }
+
         Notes.Add($"{Name}: a resource is still readable after its DELETE, which ends its replication. If it can be changed later, "
-            + "add \"operations\": {\"stop\": {\"method\": \"DELETE\", \"keeps\": true}}");
+            + "add \"operations\": {\"stop\": {\"method\": \"DELETE\", \"keeps\": true}}. If it only lingers, add \"ends\": \"later\"");
+    }
+
+    // No run can show that a service takes an id which its client never sends.
+    private void NoteSecretId()
+    {
+        if (_known is not { Id.Text: var id, HandedOn.IsEmpty: true } || !ObservedFields.IsSecret(id)) return;
+        var others = from create in _writes
+                     where create is { IsCreate: true, Method: "POST" }
+                     let sent = JsonTree.TryParse(create.Sent.Span) as JsonObject ?? []
+                     from member in create.Here.Document ?? []
+                     where member.Key != id && !sent.ContainsKey(id) && !sent.ContainsKey(member.Key) && ObservedLinks.IsName(member.Key)
+                         && IdShape.IsUnique(JsonTree.TextOf(member.Value))
+                     select member.Key;
+        if (others.FirstOrDefault() is not { } other) return;
+        Notes.Add($"{Name}: each site makes its own '{id}'. If a create may name '{other}', and '{id}' follows from it, set \"id\", "
+            + $"\"sameness\" and \"handedOn\" to \"{other}\", and take it out of \"siteSpecific\"");
+    }
+
+    private void AddSelfReferences()
+    {
+        var known = _known?.References.Select(static reference => reference.Field.Text) ?? [];
+        foreach (var field in _writes.SelectMany(ObservedLinks.SelfReferencesIn).Except(known))
+        {
+            if (FieldPath.Parse(field) is null) continue;
+            (Members["references"] ??= new JsonObject())[field] = new JsonObject { ["resource"] = Name, ["dependency"] = "composition" };
+        }
     }
 
     private void NoteRenaming()

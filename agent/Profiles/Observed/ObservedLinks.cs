@@ -8,6 +8,9 @@ namespace Cheops.Agent.Profiles.Observed;
 /// <summary>Follows the ids of created resources into a client's later requests: into their paths, and into their bodies.</summary>
 internal static class ObservedLinks
 {
+    /// <summary>An id of this length is in no other value by chance.</summary>
+    private const int TellingLengthMin = 12;
+
     /// <summary>Whether a member is named like a resource's name or id.</summary>
     public static bool IsName(string member) =>
         member.EndsWith("name", StringComparison.OrdinalIgnoreCase) || member.EndsWith("id", StringComparison.OrdinalIgnoreCase);
@@ -30,8 +33,24 @@ internal static class ObservedLinks
                         && segments.AsSpan(0, collection.Length - 1).SequenceEqual(collection.AsSpan(..^1))
                         && collection[^1].StartsWith(segments[collection.Length - 1], StringComparison.Ordinal)
                     select ((string, string, bool)?)($"/{string.Join('/', segments[..collection.Length])}", id.Field, id.IsSent);
-        return found.FirstOrDefault() ?? ByMetaId(create, later);
+        return found.FirstOrDefault() ?? ByMetaId(create, later) ?? BySentId(create, later);
     }
+
+    /// <summary>The create of a resource that a list shows although its path is elsewhere; null for none.</summary>
+    public static Observation? ListedIn(string list, JsonArray? elements, IEnumerable<Observation> writes) =>
+        (from create in writes
+         where HasTellingId(create) && create.Path.TrimEnd('/') != list && !create.Item.StartsWith($"{list}/", StringComparison.Ordinal)
+         from id in create.Here.Document ?? []
+         where JsonTree.TextOf(id.Value) == create.MetaId
+         from element in (elements ?? []).OfType<JsonObject>()
+         where JsonTree.TextOf(element[id.Key]) is var shown && (shown == create.MetaId || shown == create.LocalId)
+         select create).FirstOrDefault();
+
+    /// <summary>The fields within arrays in which a service has written the id that it chose for the item itself.</summary>
+    public static IEnumerable<string> SelfReferencesIn(Observation create) =>
+        from value in ValuesIn(create.Here.Body)
+        where HasTellingId(create) && value.Value == create.LocalId && value.Field.Contains(FieldPath.Each, StringComparison.Ordinal)
+        select value.Field;
 
     /// <summary>The field with an id that a service has chosen, and that a later request sends outside its path; null for none.</summary>
     public static string? IdSentBack(Observation create, IEnumerable<Observation> later) =>
@@ -50,6 +69,23 @@ internal static class ObservedLinks
         return later.FirstOrDefault(request => ObservedPaths.SegmentsOf(request.Path) is [.., var above, var last]
             && (above, last) == (word, id) && !request.Path.StartsWith(create.Path, StringComparison.Ordinal));
     }
+
+    private static bool HasTellingId(Observation create) =>
+        create is { IsCreate: true, HasPath: true, Method: "POST", LocalId.Length: >= TellingLengthMin }
+        && !ValuesIn(create.Sent).Any(sent => sent.Value == create.LocalId);
+
+    // The item's path may have nothing in common with its collection's. A read then shows the create's id in the same field.
+    private static (string, string, bool)? BySentId(Observation create, IEnumerable<Observation> later) =>
+        (from id in IdsIn(create.Sent)
+         from write in later
+         where write is { IsCreate: false, Kind: null } && write.Item.EndsWith($"/{id.Value}", StringComparison.Ordinal)
+             && write.Item.LastIndexOf('/') > 0 && IdsIn(write.Here.Body).Contains(id) && AreNamesShown(create, write.Here.Document)
+             && !create.Earlier.Any(earlier => earlier.Item == write.Item)
+         select ((string, string, bool)?)(write.Item[..write.Item.LastIndexOf('/')], id.Field, true)).FirstOrDefault();
+
+    // A create that only refers to the item has members of its own.
+    private static bool AreNamesShown(Observation create, JsonObject? item) =>
+        (JsonTree.TryParse(create.Sent.Span) as JsonObject ?? []).All(member => item?.ContainsKey(member.Key) == true);
 
     // No other resource has the id that the agent has given the client, so any path with it is the item's.
     private static (string, string, bool)? ByMetaId(Observation create, IEnumerable<Observation> later) =>

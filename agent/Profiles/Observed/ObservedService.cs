@@ -35,10 +35,11 @@ internal sealed class ObservedService
         {
             AddList(request);
             AddReferences(request);
+            AddListsOf(request);
             NoteUndescribed(request);
-            NoteTask(request);
         }
 
+        AddTask();
         foreach (var (name, kind) in _resources) NoteSibling(name, JsonTree.TextOf(kind!["collection"]));
 
         // A profile refuses changes at the paths that it leaves out, unless it keeps the conventions for them.
@@ -75,6 +76,17 @@ internal sealed class ObservedService
             if (name is null) continue;
             ((_resources[name] ??= new JsonObject())["references"] ??= new JsonObject())[field] =
                 new JsonObject { ["resource"] = referred, ["dependency"] = "reliance" };
+        }
+    }
+
+    // Each site lists its replica under its own id, which a joined list translates only if it knows the kind.
+    private void AddListsOf(Observation write)
+    {
+        foreach (var (list, create) in write.Listed)
+        {
+            if (!_kinds.TryGetValue(create, out var listed) || !_requests.Exists(read => read.Kind is null && read.Path == list)) continue;
+            if (AddCollection(list) is { } name && _resources[name]!.AsObject() is var kind && kind["id"] is null)
+                (kind["listsOf"], kind["items"]) = (listed, "none");
         }
     }
 
@@ -146,6 +158,7 @@ internal sealed class ObservedService
         }
         else if (ObservedLinks.ItemOf(write, After(write)) is { } found && AddCollection(write.Path) is { } name)
         {
+            MoveItems(_paths.TemplateOf(found.Above), name);
             AddFound(name, write, found);
         }
         else
@@ -158,6 +171,16 @@ internal sealed class ObservedService
                     + "reach another resource at other sites, also with \"items\": \"none\". Send them to one site, unless ids are equal");
             }
         }
+    }
+
+    // Changes of items have given their path a kind, before a create has shown that their collection is elsewhere.
+    private void MoveItems(string above, string name)
+    {
+        if (Find(above) is not { } items || items.GetPropertyName() is var old && old == name) return;
+        foreach (var (member, value) in items.Where(static one => one.Key is not ("collection" or "id")))
+            _resources[name]![member] = value?.DeepClone();
+        foreach (var write in _kinds.Keys.Where(write => _kinds[write] == old).ToList()) _kinds[write] = name;
+        _resources.Remove(old);
     }
 
     private bool MayCreateByPut(Observation write) => write is { Method: "PUT", IsRefused: true, Kind: null }
@@ -281,12 +304,20 @@ internal sealed class ObservedService
         }
     }
 
-    // The statuses of a task are in no response that the agent has read.
+    // A response that names no task is final, so one line serves all kinds.
+    private void AddTask()
+    {
+        var accepted = _requests.FindAll(static write => write is { IsOnlyAccepted: true, Item.Length: > 0 });
+        var isFirst = _requests[0].Profile.Resources.Values.All(static kind => kind is { Task: null, Rest: null });
+        if (isFirst && accepted.Find(static write => write.Task is not null)?.Task is { } task)
+            Members["defaults"] = new JsonObject { ["task"] = task.DeepClone() };
+        else
+            accepted.ForEach(NoteTask);
+    }
+
     private void NoteTask(Observation write)
     {
-        if (write is not { Status: 202, Item.Length: > 0, Kind: null or { Task: null, Rest: null } }) return;
-        var id = Leaves.Of(JsonTree.TryParse(write.Response.Span)).Select(static leaf => Leaves.TextOf(leaf.Path)).FirstOrDefault(
-            static field => ((string[])["task", "job", "operation"]).Any(word => field.Contains(word, StringComparison.OrdinalIgnoreCase)));
+        var id = ObservedTask.IdFieldIn(write.Response.Span);
         Notes.Add(id is null
             ? "the service responds with 202. Give the affected kinds \"task\" or \"rest\", so that a change counts only when it has ended"
             : $"the service responds with 202 and '{id}'. Give the affected kinds "

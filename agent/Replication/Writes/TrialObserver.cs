@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json.Nodes;
-using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Observed;
@@ -12,7 +12,7 @@ using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Spread.Asking;
+using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
@@ -26,7 +26,7 @@ namespace Cheops.Agent.Replication.Writes;
 /// compared as by <c>cheops replicants check</c>. All its requests are reads, as the write's user.
 /// </summary>
 /// <remarks>
-/// Only the item's own read is compared, with the parts that the profile describes. The deletion of a collection is not compared.
+/// The item's own read is compared, with the parts that the profile describes. <see cref="TrialSurroundings"/> looks beside it.
 /// </remarks>
 internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observation seen)
 {
@@ -36,30 +36,50 @@ internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observ
     /// <summary>Most items at similar paths that are read again after a write.</summary>
     private const int SimilarMax = 4;
 
-    private const int ReadTimeMaxMs = 10_000;
-
     private const string NoItems = "its kind has no items, so no profile line helps: compare the sites yourself";
 
     private readonly string _site = parts.Context.Site;
+    private readonly TrialReads _reads = new(parts.Context, write, seen);
 
-    public async Task RunAsync(WriteOutcome outcome)
+    private TrialSurroundings Surroundings => new(_reads, write, seen);
+
+    /// <summary>Looks at the sites before the write reaches any.</summary>
+    public Task BeginAsync() => GuardedAsync(Surroundings.BeginAsync);
+
+    public Task EndAsync(WriteOutcome outcome) => GuardedAsync(() => ObserveAsync(outcome));
+
+    private async Task GuardedAsync(Func<Task> look)
     {
-        if (write.Source == SiteSource.Collection || write.LastOperationId == default) return;
-        seen.Sent = write.Operation.Body;
-        if (outcome is WriteOutcome.Decided decided) seen.Sites = decided.Submission.Operation.AsReported().Describe();
         using var documents = parts.Context.Documents.Open();
         try
         {
-            if (outcome is WriteOutcome.Unchanged or WriteOutcome.Decided { Submission.Operation.Decision: Decision.Accepted })
-                await ObserveAcceptedAsync(outcome);
-            else if (outcome is WriteOutcome.Reject && seen.Kind is null && write.Operation.Method != "POST")
-                seen.Here = await ReadAsync(_site, seen.Path.TrimEnd('/'));
+            await look();
         }
         catch (Exception e) when (e is IOException or InvalidOperationException)
         {
             // The latter is a string with half of a surrogate pair. No profile line is derived from it.
             (seen.Item, seen.Ending, seen.Difference) = ("", Ending.Unknown, e.Message);
         }
+    }
+
+    private async Task ObserveAsync(WriteOutcome outcome)
+    {
+        var isAccepted = outcome is WriteOutcome.Unchanged or WriteOutcome.Decided { Submission.Operation.Decision: Decision.Accepted };
+        if (write.Source != SiteSource.Collection && write.LastOperationId != default)
+        {
+            seen.Sent = write.Operation.Body;
+            if (outcome is WriteOutcome.Decided decided) seen.Sites = decided.Submission.Operation.AsReported().Describe();
+            if (isAccepted)
+                await ObserveAcceptedAsync(outcome);
+            else if (outcome is WriteOutcome.Reject && seen.Kind is null && write.Operation.Method != "POST")
+                seen.Here = await _reads.ReadAsync(_site, seen.Path.TrimEnd('/'));
+        }
+
+        // A write that has failed may still have changed one site.
+        if (outcome is WriteOutcome.Reject || write.Sites.IsDefaultOrEmpty) return;
+        if (await Surroundings.FindDifferencesAsync() is not [_, ..] found) return;
+        if (seen.Ending == Ending.Different) found.Insert(0, seen.Difference);
+        (seen.Ending, seen.Difference) = (Ending.Different, string.Join("; ", found));
     }
 
     private async Task ObserveAcceptedAsync(WriteOutcome outcome)
@@ -72,9 +92,12 @@ internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observ
                 submission.Operation, static now => !now.Steps.Contains(SiteStep.Pending), deadline.Token);
             (operation, response, view) = (operation with { Replicant = view.Key }, submission.Response, view.AsReported());
             (seen.Sites, lacking) = (view.Describe(), string.Join(", ", view.Sites.Where(site => view.StepAt(site) != SiteStep.Applied)));
+            NoteLateSites(submission, view);
         }
 
         (seen.Response, seen.IsCreate) = (Kept(response), operation.Kind == OperationKind.Create);
+        seen.IsOnlyAccepted = response?.Status == 202 && !IsEndKnown(operation.ResourceProfile, response);
+        if (seen.IsOnlyAccepted) await FollowTaskAsync(response!.Header("Location"));
         if (write.Shape.Resource.HasNoItems) (seen.Ending, seen.Difference) = (Ending.Unknown, NoItems);
         else await ObserveItemAsync(operation);
 
@@ -85,8 +108,35 @@ internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observ
         // A site that has left a request out may have what it names under an id of its own, which no comparison finds.
         if (seen.Ending == Ending.Equal && lacking.Length > 0)
             (seen.Ending, seen.Difference) = (Ending.Different, $"it is not applied at {lacking}");
-        else if (seen.Ending != Ending.Unknown && response?.Status == 202 && operation.ResourceProfile is not { Rest: not null })
+        else if (seen.Ending != Ending.Unknown && seen.IsOnlyAccepted)
             (seen.Ending, seen.Difference) = (Ending.Unknown, "the service has only accepted it");
+    }
+
+    private void NoteLateSites(Submission submission, OperationView now)
+    {
+        seen.LateSites =
+            [.. now.Sites.Where(site => submission.Operation.StepAt(site) == SiteStep.Pending && now.StepAt(site) != SiteStep.Pending)];
+        if (seen.LateSites.IsEmpty) return;
+        var warnings = ReplicaWarnings.OfSites(new(now, submission.Group.BacklogOf(now.Key), parts.Context.Mesh.Sites) { IsOwn = true });
+        seen.LateWarnings = [.. warnings.SelectMany(static warning => WarningHeader.TextsIn(Encoding.UTF8.GetString(warning)))];
+    }
+
+    private bool IsEndKnown(ResourceProfile? kind, BufferedResponse response) =>
+        kind?.Rest is not null || kind?.Task?.TargetIn(response.Status, response.Header("Location"), seen.Response.Span) is not null;
+
+    // Waiting for the task also lets the reads that follow see the change.
+    private async Task FollowTaskAsync(string location)
+    {
+        foreach (var candidate in ObservedTask.Candidates(seen.Path, location, seen.Response.Span))
+        {
+            var read = await _reads.UntilAsync(
+                ExecutionWaitMs,
+                () => _reads.ReadAsync(_site, candidate.Target),
+                static now => now.Document is not { } shown || ObservedTask.HasEnded(shown));
+            if (read.Document is not { } task) continue;
+            seen.Task = candidate.LinesFor(task);
+            return;
+        }
     }
 
     private async Task ObserveItemAsync(DecodedOperation operation)
@@ -98,10 +148,10 @@ internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observ
         // A POST whose result has no known path may have put an item at its own.
         seen.HasPath = localId.Length > 0 && ReplicaContents.WhyNoPath(localId) is null;
         seen.Item = seen.HasPath ? operation.Replicant.ItemPath() : operation.Path.TrimEnd('/');
-        seen.Here = await ReadAsync(_site, seen.Item);
+        seen.Here = await _reads.ReadAsync(_site, seen.Item);
         if (!seen.HasPath && !ObservedForm.ShowsSent(seen)) seen.Here = new(404, default);
         seen.HasUnclearId = record is not null && HasUnclearId(record, localId, seen.Here.Document);
-        if (seen.Here.Status == 200) seen.Others = [.. await Task.WhenAll(write.Sites.Select(site => ReadAsync(site, seen.Item)))];
+        if (seen.Here.Status == 200) seen.Others = [.. await Task.WhenAll(write.Sites.Select(site => _reads.ReadAsync(site, seen.Item)))];
         if (seen.Kind is null) seen.Affected = await FindAffectedAsync();
         if (seen.HasPath) await CompareAsync(operation, localId);
         else (seen.Ending, seen.Difference) = (Ending.Unknown, "the path of the new resource is not known");
@@ -119,7 +169,8 @@ internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observ
         var own = await parts.Instance.Contents.ReadAsync(new(reader, localId, ReadOptions.None), parts.Context.Closing);
         if (own.Content is null && (!own.IsGone || operation.Kind != OperationKind.Delete))
         {
-            (seen.Ending, seen.Difference) = (Ending.Unknown, $"it cannot be read at {_site}: {own.Reply.Describe()}");
+            var reason = own.IsGone && seen.IsCreate ? "no read shows its result" : $"it cannot be read at {_site}: {own.Reply.Describe()}";
+            (seen.Ending, seen.Difference) = (Ending.Unknown, reason);
             return;
         }
 
@@ -157,30 +208,12 @@ internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observ
             .Where(earlier => earlier.Here.Status == 200 && ObservedPaths.DifferingSegment(seen.Path, earlier.Item) > 0);
         foreach (var earlier in similar.Take(SimilarMax))
         {
-            var now = await ReadAsync(_site, earlier.Item);
+            var now = await _reads.ReadAsync(_site, earlier.Item);
             if (now.Status is 404 or 410) affected.Add((earlier.Item, true));
             else if (now.Status == 200 && ObservedForm.HasLostSent(earlier, now)) affected.Add((earlier.Item, false));
         }
 
         return affected.ToImmutable();
-    }
-
-    // A client that ends its paths in a slash has a service that may need one.
-    private async Task<ObservedRead> ReadAsync(string site, string path) =>
-        await ReadExactlyAsync(site, path) is var read
-            && (ServiceStatus.IsRedirect(read.Status) || (read.Status == 404 && seen.Path[^1] == '/'))
-            ? await ReadExactlyAsync(site, $"{path}/")
-            : read;
-
-    private async Task<ObservedRead> ReadExactlyAsync(string site, string path)
-    {
-        var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = ReadTimeMaxMs };
-        using var asked = new AskedSite(site, await write.SiteClient!.AskAsync(write.Request, site, question));
-        var status = asked.HasResponse ? asked.Outcome.Status : 0;
-        if (status is not (200 or 404)) return new(status, default);
-        var body = HeldBody.Of(asked.Call);
-        await body.FillAsync(Bounds.BodyMemorySizeMax);
-        return new(status, body.HasEnded ? body.Held.ToArray() : default);
     }
 
     private static ReadOnlyMemory<byte> Kept(BufferedResponse? response) =>

@@ -89,6 +89,8 @@ internal sealed class WritePipeline
         var isRefused = false;
         try
         {
+            var trial = write.Request.Exchange.Observation is { } seen ? new TrialObserver(_parts, write, seen) : null;
+            if (trial is not null) await trial.BeginAsync();
             var outcome = await RunAsync(FirstPhasesOf(write), write) ?? await DecideAsync(write);
             isRefused = outcome.IsRefusal && write.EarlyResponse is null;
 
@@ -98,7 +100,7 @@ internal sealed class WritePipeline
                 foreach (var lack in await write.Needs.FindLacksAsync()) write.Warn(lack);
             }
 
-            if (write.Request.Exchange.Observation is { } seen) await new TrialObserver(_parts, write, seen).RunAsync(outcome);
+            if (trial is not null) await trial.EndAsync(outcome);
             return outcome;
         }
         finally

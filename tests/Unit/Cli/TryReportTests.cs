@@ -17,4 +17,17 @@ public class TryReportTests
         Assert.Equal(isClean, report.Conclude(new() { Id = "1", Requests = [] }, 0));
         Assert.Equal(isClean, !output.ToString().Contains("nothing was compared", StringComparison.Ordinal));
     }
+
+    [Theory]
+    [InlineData(null, true)]
+    [InlineData("{}", false)]
+    public void The_run_without_new_lines_says_once_what_cannot_be_replicated(string? lines, bool isLast)
+    {
+        using var output = new StringWriter();
+        var report = new TryReport(output, replicates: true);
+        foreach (var target in (string[])["/query?q", "/query?db&q"])
+            report.Print([new() { Method = "POST", Target = target, Replicas = "unknown", Detail = "no read", Warnings = ["no path"] }]);
+        Assert.False(report.Conclude(new() { Profile = lines }, 0));
+        Assert.Equal(isLast ? ["- POST /query: no read; no path"] : [], output.ToString().Split('\n').Where(line => line.StartsWith('-')));
+    }
 }

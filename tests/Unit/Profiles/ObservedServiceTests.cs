@@ -189,6 +189,51 @@ public class ObservedServiceTests
         Assert.Equal(isNoted, notes.Exists(note => note.Contains("'experiment_id'", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData("{'@id':'a','port':1}", true)]
+    [InlineData("{'@id':'a','grants':'all'}", false)]
+    public void An_item_at_an_unrelated_path_belongs_to_the_create_whose_members_it_shows(string sent, bool isItsCreate)
+    {
+        See("POST", "/config/routes", sent, "/config/routes").HasPath = false;
+        See("PATCH", "/id/a", "{'@id':'a','port':2}", "/id/a", "{'@id':'a','port':2}").IsCreate = false;
+        var kind = Assert.Single(Profile().Resources.Values, kind => kind.Item.Text == "/id/{id}");
+        Assert.Equal((isItsCreate ? "/config/routes" : "/id", "@id"), (kind.Collection.Text, kind.Id!.Text));
+    }
+
+    [Theory]
+    [InlineData("5696c73a41cf1efb", true)]
+    [InlineData("1", false)]
+    public void An_items_own_id_within_an_array_and_in_another_list_is_followed_unless_it_may_be_there_by_chance(string id, bool isFollowed)
+    {
+        var create = See("POST", "/flow", "{'nodes':[{'x':1}]}", $"/flow/{id}", $"{{'id':'{id}','nodes':[{{'x':1,'z':'{id}'}}]}}");
+        (create.MetaId, create.LocalId) = (id, id);
+        See("GET", "/flows").IsJoined = true;
+        var elements = ObservedCollections.ElementsIn(new(200, Json($"[{{'id':'{id}'}}]")), ListProfile.Conventions);
+        var deletion = See("DELETE", $"/flow/{id}", item: $"/flow/{id}");
+        if (ObservedLinks.ListedIn("/flows", elements, deletion.Earlier) is { } listed) deletion.Listed = [("/flows", listed)];
+
+        var kinds = Profile().Resources;
+        Assert.Equal(isFollowed ? [("nodes[].z", "flow")] : [], kinds["flow"].References.Select(one => (one.Field.Text, one.Resource)));
+        Assert.Equal(isFollowed ? "flow" : null, kinds.GetValueOrDefault("flows")?.ListsOf);
+    }
+
+    [Theory]
+    [InlineData("{'state':'DONE'}", "FAILED")]
+    [InlineData("{'status':'succeeded'}", "failed")]
+    [InlineData("{'status':'failed'}", null)]
+    [InlineData("{'status':'queued'}", null)]
+    public void A_task_is_described_once_a_read_has_shown_its_success(string shown, string? failure)
+    {
+        var write = See("PUT", "/v1/things/a", "{'n':1}", "/v1/things/a", "{'n':1}");
+        (write.Status, write.IsOnlyAccepted, write.Response) = (202, true, Json("{'jobCount':3,'jobId':7}"));
+        var place = ObservedTask.Candidates(write.Path, "", write.Response.Span).Single(one => one.Target == "/v1/jobs/7");
+        write.Task = place.LinesFor(new ObservedRead(200, Json(shown)).Document!);
+
+        var task = Profile().Resources["things"].Task;
+        Assert.Equal((failure is null ? null : "/v1/jobs/{jobId}", failure), (task?.Path, task?.Failed[0]));
+        Assert.Equal(failure is null, new ObservedService(_requests).Notes.Exists(note => note.Contains("202", StringComparison.Ordinal)));
+    }
+
     private static byte[] Json(string text) => Encoding.UTF8.GetBytes(text.Replace('\'', '"'));
 
     private Observation See(string method, string target, string sent = "", string item = "", string? read = null)
