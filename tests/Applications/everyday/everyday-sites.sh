@@ -1,7 +1,7 @@
 #!/bin/bash
 # Ordinary applications at several sites of one machine: site K is at 127.0.K.1. README.md tells more.
 #
-#   everyday-sites.sh up SITES APP...          APP: registry s3 git alerts couch stock dav dns secrets broker kv
+#   everyday-sites.sh up SITES APP...          APP: registry s3 git alerts couch stock dav dns secrets broker kv search series flows web
 #   everyday-sites.sh down [APP...]            ends what `up` started, and deletes its data
 #   everyday-sites.sh run APP ADDRESS FOLDER   becomes one server, with its data in FOLDER; the system tests start theirs so
 #
@@ -15,7 +15,7 @@ programs=${XDG_CACHE_HOME:-$HOME/.cache}/cheops/everyday
 export PATH=$programs/conda/bin:$programs/stores/bin:$programs/node/node_modules/.bin:$PATH:/usr/sbin
 declare -A ports=(
     [registry]=5000 [s3]=9000 [git]=3300 [alerts]=9093 [couch]=5984 [stock]=8000 [dav]=5232
-    [dns]=8081 [secrets]=8200 [broker]=15672 [kv]=8500
+    [dns]=8081 [secrets]=8200 [broker]=15672 [kv]=8500 [search]=7700 [series]=8086 [flows]=1880 [web]=2019
 )
 
 # Each of these runs in the site's folder for the application, with $ip and $port, and becomes the server.
@@ -109,6 +109,51 @@ broker() {
 kv() {
     exec consul agent -dev -node site -bind "$ip" -client "$ip" -log-level warn -hcl 'disable_update_check = true' \
         -hcl 'primary_datacenter = "dc1"' -hcl 'acl { enabled = true, default_policy = "allow", tokens { master = "root-secret" } }'
+}
+
+search() {
+    exec "$programs/search/bin/meilisearch" --http-addr "$ip:$port" --master-key search-secret-of-16-bytes --no-analytics \
+        --max-indexing-threads 1 --log-level WARN
+}
+
+series() {
+    cat >influxdb.conf <<END
+reporting-enabled = false
+reporting-disabled = true
+bind-address = "$ip:8088"
+[meta]
+dir = "$PWD/meta"
+[data]
+dir = "$PWD/data"
+wal-dir = "$PWD/wal"
+[monitor]
+store-enabled = false
+[http]
+bind-address = "$ip:$port"
+log-enabled = false
+END
+    exec influxd -config influxdb.conf
+}
+
+flows() {
+    cat >settings.js <<END
+module.exports = {
+    uiHost: "$ip", uiPort: $port, flowFile: "flows.json", credentialSecret: false,
+    telemetry: { enabled: false, updateNotification: false },
+    externalModules: { palette: { allowInstall: false } }, editorTheme: { palette: { catalogues: [] } },
+    adminAuth: { type: "credentials", users: [], tokens: async token => token == "flows-secret" ? { username: "admin", permissions: "*" } : null },
+}
+END
+    HOME=$PWD exec "$programs/flows/node_modules/.bin/node-red" --userDir "$PWD" --settings "$PWD/settings.js"
+}
+
+# Caddy refuses a Host that it does not know. A request through any site's agent passes with "Host: localhost".
+web() {
+    cat >caddy.json <<END
+{ "admin": { "listen": "$ip:$port", "origins": ["$ip:$port", "localhost"], "config": { "persist": false } },
+  "apps": { "http": { "servers": { "shop": { "listen": ["$ip:8080"], "automatic_https": { "disable": true }, "routes": [] } } } } }
+END
+    HOME=$PWD XDG_CONFIG_HOME=$PWD XDG_DATA_HOME=$PWD exec caddy run --config caddy.json
 }
 
 case ${1:-} in

@@ -78,3 +78,31 @@ public sealed class WithConsul : ICollectionFixture<ConsulServers>
 {
     public const string Name = "Consul";
 }
+
+/// <summary>The tests with Meilisearch.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithSearch : ICollectionFixture<SearchServers>
+{
+    public const string Name = "Search";
+}
+
+/// <summary>The tests with InfluxDB.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithSeries : ICollectionFixture<SeriesServers>
+{
+    public const string Name = "Series";
+}
+
+/// <summary>The tests with Node-RED.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithFlows : ICollectionFixture<FlowsServers>
+{
+    public const string Name = "Flows";
+}
+
+/// <summary>The tests with Caddy.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithWeb : ICollectionFixture<WebServers>
+{
+    public const string Name = "Web";
+}

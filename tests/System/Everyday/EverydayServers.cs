@@ -22,6 +22,9 @@ public abstract class EverydayServers(string application, int port, string ready
     /// <summary>Where <c>scripts/setup-apps</c> puts the programs of conda-forge and npm.</summary>
     internal static string Programs { get; } = Path.Combine(Application.Cache, "everyday");
 
+    /// <summary>The <c>NODE_PATH</c> with Meilisearch's client.</summary>
+    internal static string SearchClient { get; } = Path.Combine(Programs, "flows", "node_modules");
+
     /// <summary>The headers with which a request is that of the application's administrator.</summary>
     internal (string Name, string Value)[] Credential { get; } =
         user is null ? [] : header is not null ? [(header, user)]
@@ -126,3 +129,15 @@ public sealed class BrokerServers() : EverydayServers("broker", 15672, "/api/ove
 
 /// <summary>Consul.</summary>
 public sealed class ConsulServers() : EverydayServers("kv", 8500, "/v1/kv/none");
+
+/// <summary>Meilisearch.</summary>
+public sealed class SearchServers() : EverydayServers("search", 7700, "/health", "Bearer search-secret-of-16-bytes", "Authorization");
+
+/// <summary>InfluxDB.</summary>
+public sealed class SeriesServers() : EverydayServers("series", 8086, "/ping");
+
+/// <summary>Node-RED.</summary>
+public sealed class FlowsServers() : EverydayServers("flows", 1880, "/auth/login", "Bearer flows-secret", "Authorization");
+
+/// <summary>Caddy's admin API. It has no users, but admits only requests for a host that it knows.</summary>
+public sealed class WebServers() : EverydayServers("web", 2019, "/config/", "localhost", "Host");

@@ -21,13 +21,20 @@ public sealed class ConformancePageTests
         |---|---|
         | right | Every step did what the scope says |
         | refused | The listed steps got an error, and no site changed. Steps that depend on a refused create are not sent |
-        | warned | The listed steps reached only one site, and a `Warning` said so |
+        | warned | The listed steps reached only one site, or showed only one site's part, and a `Warning` said so |
 
         {table.Trim()}
 
         All requests enter at Site1. With `;` and `everywhere`, they use a resource that only Site2 has. Gitea responds with 500 to a
         comment on an issue that it lacks, and `;` does not fail over after such a POST. If a change creates a missing resource, `;`
-        creates it at Site1.
+        creates it at Site1. InfluxDB, and Meilisearch for an index, respond with 2xx to a change of what they lack, so `;` never takes
+        one to Site2.
+
+        Meilisearch is used through npm's `meilisearch`, and InfluxDB through `influx`. Some applications get a further step:
+
+        - *taken name* creates, with `&`, a name that Site2 has already. Site2 must keep its own resource.
+        - *save* reads all flows and saves them unchanged, as Node-RED's editor does. *warned* means that the read had a `Warning`. A client
+          that saves anyway gives one site's flows to the other.
 
         | application | resource | action |
         |---|---|---|
@@ -38,6 +45,11 @@ public sealed class ConformancePageTests
         | PouchDB Server 4.2 | a document | an attachment |
         | Django REST Framework 3.14 | a product | `POST …/sell/` |
         | Radicale 3.1 | an event; with `dav.json` and `&`, in a replicated calendar | `MOVE` |
+        | Meilisearch 1.5 | an API key, changed by one of its ids and revoked by the other | |
+        | Meilisearch 1.5 | an index | a stop word |
+        | InfluxDB 1.6 | a retention policy | a point |
+        | Node-RED 5.0 | a flow | |
+        | Caddy 2.6 | a route | a field, set by its own path |
 
         The profiles whose names end in `.json` are examples to start from. The source has them in
         `tests/Applications/everyday/profiles`.

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
 using Cheops.Tests.System.Harness;
@@ -17,6 +18,9 @@ internal sealed class Caller(Uri address, string? scope, (string Name, string Va
     private readonly List<string> _transcript = [];
 
     public Uri Address => address;
+
+    /// <summary>Whether it talks to a server itself, to prepare or to check a day.</summary>
+    public bool IsDirect => scope is null;
 
     public List<Answer> Responses { get; } = [];
 
@@ -63,6 +67,62 @@ internal sealed class Caller(Uri address, string? scope, (string Name, string Va
             _transcript.Add($"      {e.Message}");
             throw new StepFailedException(0);
         }
+    }
+
+    /// <summary>A caller of the same address without this one's responses.</summary>
+    public Caller Anew() => new(address, scope, credential);
+
+    /// <summary>Runs an application's own client. Its requests pass this caller, which adds the scope and keeps the responses.</summary>
+    /// <param name="line">The command for the address that the client is to use.</param>
+    /// <returns>What the client has printed.</returns>
+    /// <exception cref="StepFailedException">The client has failed.</exception>
+    public async Task<string> RunClientAsync(Func<Uri, string[]> line)
+    {
+        var relayed = new ConcurrentQueue<Task>();
+        await using var relay = new RestService(call =>
+        {
+            var task = RelayAsync(call);
+            relayed.Enqueue(task);
+            return task;
+        });
+        var ran = await Commands.RunAsync(
+            line(new Uri(relay.Url)), new Dictionary<string, string> { ["NODE_PATH"] = EverydayServers.SearchClient }, 3 * Wait.Long);
+
+        // A fault of the relay must not pass for a refusal.
+        await Task.WhenAll(relayed);
+        if (ran.ExitCode == 0) return ran.Output;
+        _transcript.Add($"    {Shorten(ran.All)}");
+        throw Failure();
+    }
+
+    /// <summary>The error that a client has ended with: the last response's status, or 422 for an error within a 2xx.</summary>
+    public StepFailedException Failure()
+    {
+        Assert.True(Responses.Count > 0, $"the client has failed without a response:\n{Transcript}");
+        return new(Responses[^1].Status < 300 ? 422 : Responses[^1].Status);
+    }
+
+    private async Task RelayAsync(RestCall call)
+    {
+        var body = await call.BodyAsync() is { Length: > 0 } sent ? sent : null;
+        try
+        {
+            await SendAsync(
+                call.Method, call.Target, body, body is not null && call.Head["Content-Type"] is [_, ..] type ? type : null);
+        }
+        catch (StepFailedException e) when (e.Status == 0)
+        {
+            call.Reset();
+            return;
+        }
+        catch (StepFailedException)
+        {
+            // The client is to see the error itself.
+        }
+
+        var answer = Responses[^1];
+        var passed = answer.Fields.Where(field => field.Key is "Content-Type" or "X-Influxdb-Version" or "X-Influxdb-Build");
+        await call.AnswerAsync(answer.Status, answer.Body, [.. passed.Select(field => (field.Key, field.Value))]);
     }
 
     private static string Shorten(string? text) => (text is { Length: > 400 } ? text[..400] : text ?? "").ReplaceLineEndings(" ");

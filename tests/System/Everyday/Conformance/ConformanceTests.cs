@@ -128,3 +128,43 @@ public sealed class ConsulConformanceTests(ConsulServers servers, ITestOutputHel
 {
     private protected override Day NewDay(bool withProfile) => new ConsulDay();
 }
+
+[Collection(WithSearch.Name)]
+[Trait("Needs", "everyday")]
+public sealed class SearchKeyConformanceTests(SearchServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Meilisearch's keys", "search", "search.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new SearchKeyDay(revokesByUid: !withProfile);
+}
+
+[Collection(WithSearch.Name)]
+[Trait("Needs", "everyday")]
+public sealed class SearchIndexConformanceTests(SearchServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Meilisearch's indexes", "search", "search.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new SearchIndexDay();
+}
+
+[Collection(WithSeries.Name)]
+[Trait("Needs", "everyday")]
+public sealed class SeriesConformanceTests(SeriesServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "InfluxDB", "series", "series.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new SeriesDay();
+}
+
+[Collection(WithFlows.Name)]
+[Trait("Needs", "everyday")]
+public sealed class FlowsConformanceTests(FlowsServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Node-RED", "flows", "flows.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new FlowDay();
+}
+
+[Collection(WithWeb.Name)]
+[Trait("Needs", "everyday")]
+public sealed class WebConformanceTests(WebServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Caddy", "web", "web.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new RouteDay();
+}

@@ -18,14 +18,20 @@ internal abstract class Day
     /// <summary>The name of that place.</summary>
     protected string Place { get; } = "d" + Guid.NewGuid().ToString("N")[..10];
 
-    /// <summary>Whether a change makes what is not there, so that the first site of <c>;</c> accepts any.</summary>
-    public virtual bool ChangeCreates => false;
+    /// <summary>Whether a site accepts a change of what it lacks, so that <c>;</c> never goes on to the next.</summary>
+    public virtual bool AcceptsAnyChange => false;
 
     /// <summary>Whether the profile has the place for the resource, so that <c>&amp;</c> replicates all that is in it.</summary>
     public bool IsPlaceReplicated { get; init; }
 
     /// <summary>Whether the kind has an action.</summary>
     public virtual bool HasAction => true;
+
+    /// <summary>Whether a create of a name that Site2 has already is tried too. Such a service refuses it within a 2xx.</summary>
+    public virtual bool HasUniqueNames => false;
+
+    /// <summary>Whether the list is also a document, which <see cref="SaveAsync"/> writes back.</summary>
+    public virtual bool HasDocument => false;
 
     /// <summary>Makes the day's place by each of these callers.</summary>
     public virtual Task PrepareAsync(Caller[] sites) => Task.CompletedTask;
@@ -45,6 +51,9 @@ internal abstract class Day
     public virtual Task<string> ActAsync(Caller caller, string path) => throw new NotSupportedException();
 
     public abstract Task DeleteAsync(Caller caller, string path);
+
+    /// <summary>Reads all resources as one document, and saves that unchanged.</summary>
+    public virtual Task SaveAsync(Caller caller) => throw new NotSupportedException();
 
     /// <summary>The name and path of each element, of all pages.</summary>
     public abstract IAsyncEnumerable<(string Name, string Path)> ListAsync(Caller caller);

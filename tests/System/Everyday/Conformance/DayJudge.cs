@@ -47,7 +47,7 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
         if (scope is Otherwise or Everywhere)
         {
             await ReadAsync(own, new("fourth", "red"));
-            if (scope == Everywhere || !day.ChangeCreates) (thing, path, holders) = (new("fourth", "red"), own, [2]);
+            if (scope == Everywhere || !day.AcceptsAnyChange) (thing, path, holders) = (new("fourth", "red"), own, [2]);
         }
         else if (path is not null)
         {
@@ -55,6 +55,8 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
         }
 
         if (path is not null) await UseAsync(thing, path, holders);
+        if (scope == Replicated && day.HasUniqueNames) await TakeNameAsync(new("second", "blue"));
+        if (day.HasDocument) await SaveAsync();
         await Task.WhenAll(day.ClearAsync(Direct(1)), day.ClearAsync(Direct(2)));
         var verdicts = _steps.GroupBy(step => step.Verdict, step => step.Step).Select(steps => $"{steps.Key}: {string.Join(", ", steps)}");
         return _steps.Count == 0 ? "right" : string.Join("; ", verdicts);
@@ -91,6 +93,23 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
             : isWarned && after.Index().All(site => site.Item == before[site.Index] || site.Item == asked[site.Index]) ? "warned"
             : "WRONG";
         Note(verdict, step, caller, string.Join(" | ", asked), string.Join(" | ", after));
+    }
+
+    // Site2 cannot do as asked, and must keep its own.
+    private Task TakeNameAsync(Thing thing) =>
+        ChangeAsync("taken name", [1, 2], held => [.. held, thing], caller => day.CreateAsync(caller, thing));
+
+    // Only a warning that comes with the read can keep a client from saving what is no document.
+    private async Task SaveAsync()
+    {
+        var before = string.Join(" | ", _held.Select(Print));
+        var (caller, error) = await SendAsync(day.SaveAsync);
+        await IsWarnedAsync(caller);
+        var after = string.Join(" | ", (_held = await HeldAsync()).Select(Print));
+        var verdict = after == before ? (error is null ? null : IsHonest(error) ? "refused" : "WRONG")
+            : caller.Responses[0].Fields.ContainsKey("Warning") ? "warned"
+            : "WRONG";
+        Note(verdict, "save", caller, before, after);
     }
 
     // A check makes at once the verdicts that the sweep would come to.

@@ -51,7 +51,7 @@ internal sealed class DnsDay : Day
 /// <summary>A store in which a PUT makes or replaces what a path names.</summary>
 internal abstract class KeyDay : Day
 {
-    public override bool ChangeCreates => true;
+    public override bool AcceptsAnyChange => true;
 
     public override bool HasAction => false;
 

@@ -103,7 +103,7 @@ internal sealed class AlertmanagerDay : Day
 internal sealed class CouchDay : Day
 {
     // An attachment makes its document.
-    public override bool ChangeCreates => true;
+    public override bool AcceptsAnyChange => true;
 
     public override Task PrepareAsync(Caller[] sites) => Task.WhenAll(sites.Select(site => site.SendAsync("PUT", $"/{Place}")));
 

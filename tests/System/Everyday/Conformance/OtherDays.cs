@@ -12,7 +12,7 @@ internal sealed class RegistryDay : Day
 {
     private const string ManifestType = "application/vnd.oci.image.manifest.v1+json";
 
-    public override bool ChangeCreates => true;
+    public override bool AcceptsAnyChange => true;
 
     public override bool HasAction => false;
 
@@ -73,7 +73,7 @@ internal sealed class RegistryDay : Day
 /// <summary>Objects of a bucket, by signed requests. The action gives one a tag.</summary>
 internal sealed class S3Day : Day
 {
-    public override bool ChangeCreates => true;
+    public override bool AcceptsAnyChange => true;
 
     public override Task PrepareAsync(Caller[] sites) => Task.WhenAll(sites.Select(site => SendAsync(site, "PUT", $"/{Place}")));
 
