@@ -29,4 +29,7 @@ internal enum PathFeatures
 
     /// <inheritdoc cref="ResourceProfile.View"/>
     Views = 128,
+
+    /// <inheritdoc cref="PathTemplate.Suffix"/>
+    Suffix = 256,
 }

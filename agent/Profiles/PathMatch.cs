@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 
 namespace Cheops.Agent.Profiles;
 
@@ -59,12 +60,20 @@ public readonly ref struct PathMatch
     /// <summary>The id as it stands in the path, percent-encoded; empty for a collection.</summary>
     public ReadOnlySpan<byte> Id => Variable("id");
 
+    /// <summary>The template's <see cref="PathTemplate.Suffix"/> if the path has it. An item is the same with and without it.</summary>
+    public string Suffix => Kind == PathKind.Item && EndsInSuffix(_path, Template!) ? Template!.Suffix : "";
+
     /// <summary>A variable as it stands in the path, percent-encoded; empty when the template has none of that name.</summary>
     public ReadOnlySpan<byte> Variable(string name)
     {
         var index = Template is null ? -1 : Template.Variables.IndexOf(name);
         return index < 0 ? default : _path.Slice(_variables[index].Start, _variables[index].Length);
     }
+
+    /// <summary>Whether a path's last segment has a template's suffix, and an id before it.</summary>
+    internal static bool EndsInSuffix(ReadOnlySpan<byte> path, PathTemplate template) =>
+        template.Suffix is { Length: > 0 and var length } suffix && path.Length - path.LastIndexOf((byte)'/') > length + 1
+        && Ascii.Equals(path[^length..], suffix);
 
     /// <summary>The match without its path, so that it can be kept.</summary>
     internal Offsets Detach() => new(Kind, Resource, Template, _variables, _start, _path.Length - Action.Length, _path.Length);

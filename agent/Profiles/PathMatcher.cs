@@ -47,7 +47,8 @@ public sealed class PathMatcher
         {
             if (!resource.IsItemBeside && resource.Variables.Count == 0)
             {
-                var item = PathTemplate.Parse($"{other.Text.TrimEnd('/')}/{{id}}{(resource.Item.Text.EndsWith('/') ? "/" : "")}", out _)!;
+                var ending = resource.Item.Text.EndsWith('/') ? "/" : resource.Item.Suffix;
+                var item = PathTemplate.Parse($"{other.Text.TrimEnd('/')}/{{id}}{ending}", out _)!;
                 if (Add(resource, other, item) is { } taken) return taken;
                 continue;
             }
@@ -120,6 +121,7 @@ public sealed class PathMatcher
             | (resource.HasSlashes || resource.Collection.EndsInMany || !resource.ListsIf.IsEmpty || resource.IsCreatedByPut
                 ? PathFeatures.Aliases
                 : PathFeatures.None)
+            | (resource.Item.Suffix.Length > 0 ? PathFeatures.Suffix : PathFeatures.None)
             | (resource.View is not null ? PathFeatures.Views : PathFeatures.None)
             | (resource.RecordedAs.Length > 0 ? PathFeatures.RecordedAs : PathFeatures.None);
     }
@@ -224,9 +226,13 @@ public sealed class PathMatcher
 
         public readonly bool HasItem => _item is not null;
 
-        public readonly PathMatch Found() =>
-            new(_path, _found!.Kind, _found.Resource, _found.Template, _variables,
-                _found.Kind == PathKind.Action ? _foundEnd : _path.Length, from);
+        public readonly PathMatch Found()
+        {
+            var (variables, (kind, resource, template)) = (_variables, _found!);
+            if (kind == PathKind.Item && PathMatch.EndsInSuffix(_path, template))
+                variables[template.Variables.Length - 1].Length -= template.Suffix.Length;
+            return new(_path, kind, resource, template, variables, kind == PathKind.Action ? _foundEnd : _path.Length, from);
+        }
 
         public readonly PathMatch FoundBelow() =>
             new(_path, PathKind.Action, _item!.Resource, _item.Template, _itemVariables, _itemEnd, from);

@@ -5,6 +5,7 @@ namespace Cheops.Agent.Profiles;
 /// <summary>
 /// A path with variables, such as <c>/api/v1/namespaces/{namespace}/pods/{id}</c>. A variable stands for exactly one
 /// segment that is not empty; <c>{name+}</c> for one or more. That is allowed once before a literal, and once at the end.
+/// A last <c>{id}</c> may have a format suffix: <c>/issues/{id}.json</c>.
 /// </summary>
 public sealed record PathTemplate
 {
@@ -31,6 +32,9 @@ public sealed record PathTemplate
     /// <summary>Whether its last variable takes the rest of a path, slashes included.</summary>
     public bool EndsInMany { get; private init; }
 
+    /// <summary>What follows its last variable in the same segment, such as <c>.json</c>; empty for nothing.</summary>
+    public string Suffix { get; private init; } = "";
+
     /// <summary>What a variable is in <see cref="Segments"/>.</summary>
     public const string VariableSegment = "{}";
 
@@ -46,6 +50,8 @@ public sealed record PathTemplate
         var variables = ImmutableArray.CreateBuilder<string>();
         var (manyAt, endsInMany) = (-1, false);
         var written = mistake is null ? text[1..].TrimEnd('/').Split('/') : [];
+        var suffix = text.EndsWith('/') || written is not [.., var last] ? "" : SuffixOf(last);
+        if (suffix.Length > 0) written[^1] = written[^1][..^suffix.Length];
         foreach (var segment in written)
         {
             var isLast = segments.Count > 0 && segments.Count == written.Length - 1;
@@ -58,9 +64,12 @@ public sealed record PathTemplate
             mistake ??= $"'{text.Split('/')[manyAt + 1]}' is not allowed there: a literal segment must mark where the variable ends";
         if (variables.Count > PathMatch.VariableCountMax)
             mistake ??= $"at most {PathMatch.VariableCountMax} variables";
-        return mistake is null
-            ? new PathTemplate(text, segments.ToImmutable(), variables.ToImmutable()) { ManyAt = manyAt, EndsInMany = endsInMany }
-            : null;
+        return mistake is not null ? null : new PathTemplate(text, segments.ToImmutable(), variables.ToImmutable())
+        {
+            ManyAt = manyAt,
+            EndsInMany = endsInMany,
+            Suffix = suffix,
+        };
     }
 
     /// <inheritdoc/>
@@ -71,6 +80,11 @@ public sealed record PathTemplate
 
     /// <summary>The template as written.</summary>
     public override string ToString() => Text;
+
+    private static string SuffixOf(string segment) =>
+        segment.Split("{id}") is ["", ['.', _, ..] suffix] && suffix.All(static c => char.IsAsciiLetterOrDigit(c) || c == '.')
+            ? suffix
+            : "";
 
     private static string? CheckSegment(string segment, bool mayBeMany, ImmutableArray<string>.Builder variables)
     {
@@ -85,7 +99,8 @@ public sealed record PathTemplate
         if (mayBeMany && name.EndsWith('+'))
             name = name[..^1];
         if (name.Length == 0 || !char.IsAsciiLetter(name[0]) || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_'))
-            return $"'{segment}' is not a variable; a variable is written {{name}} and fills a whole segment";
+            return $"'{segment}' is not a variable; a variable is written {{name}} and fills a whole segment, "
+                + "except for a suffix as in {id}.json";
         if (variables.Contains(name))
             return $"the variable '{name}' occurs twice";
         variables.Add(name);

@@ -109,7 +109,7 @@ public static class ResourcePaths
             path.Append('/').Append(segment);
         }
 
-        return path.ToString();
+        return path.Append(segments == template.Segments.Length ? template.Suffix : "").ToString();
     }
 
     // What a child's path calls {repo}, its parent's own path calls {id}.

@@ -407,11 +407,11 @@ internal sealed class AttemptRunner(
         // Listed once, before the first request: a resource that existed then cannot be what the create has made.
         if (retry.Namesakes is null && !retry.MayBeExecuted) retry.Namesakes = await creates.ListNamesakesAsync(job, cancellation);
         job = job with { Precondition = check.Precondition, Namesakes = retry.Namesakes };
-        return check.Presence == ReplicaPresence.Unknown
-            ? (job, new ServiceReply(ReplyKind.Unreachable, null, check.Reason))
-            : (job, await (job.Decides && ExpectedVersion.Of(job.Operation) is { Version.Length: > 0 } expected
-                ? SendExpectedAsync(attempt with { Job = job }, expected)
-                : sender.SendAsync(job, execution, cancellation)));
+        if (check.Presence == ReplicaPresence.Unknown) return (job, new ServiceReply(ReplyKind.Unreachable, null, check.Reason));
+        if (await outcomes.ListBeforeAsync(job, cancellation) is { } collection) job = job with { Collection = collection };
+        return (job, await (job.Decides && ExpectedVersion.Of(job.Operation) is { Version.Length: > 0 } expected
+            ? SendExpectedAsync(attempt with { Job = job }, expected)
+            : sender.SendAsync(job, execution, cancellation)));
     }
 
     // The version has settled the client's conditions. So another site than the origin sends the request as a following site does.

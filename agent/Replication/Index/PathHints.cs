@@ -9,7 +9,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <summary>Where a replicant may be although a path is none of its aliases. A hint proves nothing: a read of the service does.</summary>
 /// <remarks>
 /// The hints are in memory only, since they depend on the present profiles. After a start, one scan restores them.
-/// <c>PathSpellings</c> and <c>UnknownPaths</c> read a resource whose path is no alias of the index, and only where a hint suggests a
+/// <c>PathSpellings</c> and <c>SuspectPaths</c> read a resource whose path is no alias of the index, and only where a hint suggests a
 /// replicant.
 /// </remarks>
 internal sealed class PathHints(string site, ProfileSet profiles, bool isComplete)
@@ -32,6 +32,11 @@ internal sealed class PathHints(string site, ProfileSet profiles, bool isComplet
 
     /// <summary>Whether there may be a hint; false is certain. It never blocks.</summary>
     public bool MayHaveAny => _hasAny || !_isComplete;
+
+    public CollectionHints Collections { get; } = new();
+
+    /// <summary>Whether a service may have <see cref="Collections"/>; false is certain. It never blocks.</summary>
+    public bool MayHaveCollections(string service) => !_isComplete || Collections.HasAny(service);
 
     /// <summary>Whether the id of any replica is kept. It never blocks.</summary>
     public bool MayHaveIds => _ids.Count > 0;
@@ -74,11 +79,12 @@ internal sealed class PathHints(string site, ProfileSet profiles, bool isComplet
         var kind = profiles.For(key.Service).Resources.GetValueOrDefault(record.Resource);
         if (kind is null || (mayPredateProfile && DependsOnIdField(kind, record))) Put(_earlier, key.Service, key.Collection);
 
-        if (kind is not { Traits.NamesAllSiteFields: true } && record.AddressAt(site) is { HasIdInPath: true, Id: var id })
+        if (kind is not { Traits.NamesAllSiteFields: true } && record.AddressAt(site) is { } address)
         {
+            Collections.Add(key, address);
+
             // Clients know a replicant by its meta-id.
-            AddId(key, id);
-            AddId(key, key.MetaId);
+            foreach (var id in address is { Kind: AddressKind.Elsewhere } or { Id: "" } ? [] : (string[])[address.Id, key.MetaId]) AddId(key, id);
         }
 
         // The parts of a replicant are found through it, so those that have no name of their own need no hint.
@@ -91,6 +97,7 @@ internal sealed class PathHints(string site, ProfileSet profiles, bool isComplet
         var key = record.Key;
         if (record.AddressAt(site) is { } address) RemoveId(key, address.Id);
         RemoveId(key, key.MetaId);
+        Collections.Remove(key);
         if (_hasAny && WithCapitals(key.Service, key.ItemPath()) == key.ItemPath())
             _withCapitals.TryRemove(key.Service + key.ItemPath(), out _);
     }

@@ -304,6 +304,13 @@ internal sealed class ReplicantStore(
     /// <summary>Finds a replicant by the id of its replica here, where that differs from the meta-id.</summary>
     public ReplicantRecord? ByLocalId(string service, string resource, ReadOnlySpan<byte> id) => ById(OfLocalIds, service, resource, id);
 
+    /// <summary>Finds a replicant that has a replica here, by its meta-id or by the id in that replica's body.</summary>
+    public ReplicantRecord? WithId(ReplicantKey key) =>
+        (ByLocalId(key.Service, key.Collection, Encoding.UTF8.GetBytes(key.MetaId)) ?? Find(key)) is { } record
+        && record.LocalIds.ContainsKey(site)
+            ? record
+            : null;
+
     /// <inheritdoc/>
     public string ResourceOf(ReplicantKey key, string resource, string id) =>
         profiles.For(key.Service).Resources.GetValueOrDefault(resource) is not { } kind

@@ -242,7 +242,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         {
             // With its last slash, such a path names another resource.
             PathKind.Item when match.Resource!.HasSlashes && path[^1] == '/' => default,
-            PathKind.Item or PathKind.Convention => path.Length > 1 && path[^1] == '/' ? path[..^1] : path,
+            PathKind.Item or PathKind.Convention => path[..^(match.Suffix.Length + (path.Length > 1 && path[^1] == '/' ? 1 : 0))],
             PathKind.Action => path[..(path.Length - match.Action.Length - (path[^1] == '/' && match.Action[^1] != '/' ? 1 : 0))],
             _ => default,
         };

@@ -7,9 +7,10 @@ internal static class ProfileAdvice
     /// <param name="collection">The path of the create.</param>
     /// <param name="aboveItem">The path above an item; null when it is not known.</param>
     /// <param name="idField">The field that has the last segment of an item's path; null when it is not known.</param>
-    public static string ItemLine(string collection, string? aboveItem, string? idField)
+    /// <param name="suffix">What follows the id in that segment.</param>
+    public static string ItemLine(string collection, string? aboveItem, string? idField, string suffix = "")
     {
-        var item = aboveItem == collection ? "" : $", \"item\": \"{aboveItem ?? "PATH"}/{{id}}\"";
+        var item = aboveItem == collection && suffix.Length == 0 ? "" : $", \"item\": \"{aboveItem ?? "PATH"}/{{id}}{suffix}\"";
         return $"\"collection\": \"{collection}\"{item}, \"id\": \"{idField ?? "FIELD"}\"";
     }
 }

@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Proto.Operations;
@@ -29,7 +30,7 @@ internal sealed class RepairExecutor
         ReplicationContext context, ResourceIndex index, BlobStore blobs, LocalInstance instance, ReplicaProbe probe, Preflight preflight)
     {
         (_context, _index, _site) = (context, index, context.Site);
-        _observer = new(context, instance, probe);
+        _observer = new(context, instance, probe, new SecondPaths(context, index.Store));
         _obstacles = new(context, blobs, instance, preflight, _observer);
         _overwriter = new(context, blobs, instance, _observer);
         _adopter = new(context, index, blobs, instance, _observer, _obstacles, _overwriter);

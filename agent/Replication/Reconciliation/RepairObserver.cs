@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Progress;
@@ -6,6 +7,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Translation.Changes;
@@ -13,11 +15,12 @@ using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>Reads a resource here, and asks what the other sites have, for a reconciliation. It changes nothing.</summary>
-internal sealed class RepairObserver(ReplicationContext context, LocalInstance instance, ReplicaProbe probe)
+internal sealed class RepairObserver(ReplicationContext context, LocalInstance instance, ReplicaProbe probe, SecondPaths paths)
 {
     private readonly string _site = context.Site;
 
@@ -38,7 +41,8 @@ internal sealed class RepairObserver(ReplicationContext context, LocalInstance i
         request.Progress?.Enter(Phase.Comparing);
         var original = await instance.Copier.ReadAsync(reader, record, withData: request.IsCommand, cancellation);
         if (WhyNoSource(original, isNew: known is null) is { } unusable) return (null, unusable);
-        if (known is null && request.Verdict?.WhyNoItem(original) is { } noItem) return (null, new(null, noItem));
+        if (known is null && (request.Verdict?.WhyNoItem(original) ?? await WhyNotOwnAsync(key, original, cancellation)) is { } noItem)
+            return (null, new(null, noItem));
         if (known is null) record = (original = WithAddress(original) with { IsNew = true }).Record;
 
         var facts = new RepairFacts(request, principal, original, WithIdentity(record, original.Read!.Identity))
@@ -154,6 +158,28 @@ internal sealed class RepairObserver(ReplicationContext context, LocalInstance i
         if (resource.StaysHere.FirstOrDefault(mark => RequestMarks.AnyIn(resource, [mark], representation)) is not { } found) return null;
         var reason = $"{original.Record.Key.MetaId} belongs to {_site} alone, since it has {found.Field}={found.Value}";
         return new(null, ReplicationProblems.NotAdopted(reason)) { IsSiteLocal = true };
+    }
+
+    // A replica that is adopted under a second path would be at the other sites twice.
+    private async Task<Problem?> WhyNotOwnAsync(ReplicantKey key, Original original, CancellationToken cancellation)
+    {
+        if (context.ResourceOf(original.Record) is not { } kind || !SecondPaths.MayHave(kind)) return null;
+        var read = original.Read!.Reply.Response!;
+        if (await paths.FindAsync(key, kind, read, GetAsync) is { } second)
+        {
+            return ReplicationProblems.NotReplicable(
+                $"{key.DisplayPath()} {(second.Evidence == PathEvidence.Doubtful ? "may be" : "is")} the replicant "
+                + $"{second.Record.Key.DisplayPath()}, so no copy was made, and nothing was changed. {second.AdviceAt(_site)}");
+        }
+
+        return kind.Collection.IsConvention && await SecondPaths.IsPositionAsync(key, read, GetAsync)
+            ? ReplicationProblems.NotReplicable(
+                $"{key.DisplayPath()} is a position in a list, where other sites have other elements. Nothing was changed. If the element "
+                + $"has a path by an id, use that. A profile needs {ProfileAdvice.ItemLine(key.Collection, null, null)}")
+            : null;
+
+        async Task<BufferedResponse?> GetAsync(string path) =>
+            (await instance.Reader.GetAsync(original.Template, path, ReadOptions.None, cancellation)).Response;
     }
 
     // The number that ends a path need not be the resource's id, and may be another resource's.

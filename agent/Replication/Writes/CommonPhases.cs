@@ -70,7 +70,8 @@ internal static class CommonPhases
             Phase.Screen,
             steps.RefuseIssuedToken,
             steps.RefuseSiteToken,
-            steps.RefuseByProfile)
+            steps.RefuseByProfile,
+            steps.RefuseUntranslatedIds)
 
         // What would each site say to the write? A dry run ends here.
         .With(

@@ -89,6 +89,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RefuseByProfile RefuseByProfile { get; } = new();
 
+    public RefuseUntranslatedIds RefuseUntranslatedIds => new(Context, Index.Store, Instance.Reader);
+
     public DeleteCollection DeleteCollection =>
         new(Context, Groups, Index, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas,
             OrderWithOtherGroups.AwaitAsync, decide);

@@ -32,7 +32,8 @@ public static class CreatedId
         var collection = Normalize(path);
         if (collection.Length > 1 && collection[^1] == '/') collection = collection[..^1];
         if (there.Length > 1 && there[^1] == '/') there = there[..^1];
-        var id = there[(there.LastIndexOf((byte)'/') + 1)..];
+        var suffix = service.Paths.Has(PathFeatures.Suffix) ? service.Paths.Match(there).Suffix : "";
+        var id = there[(there.LastIndexOf((byte)'/') + 1)..^suffix.Length];
         var above = ResourceNames.CollectionOf(there);
         if (id.IsEmpty || !(above.EndsWith(collection) || IsItemOf(service, there, collection))) return null;
         var decoded = PercentEncoding.Decode(id, new byte[id.Length]);

@@ -56,14 +56,15 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
         for (var count = 0; at < normalized.Length && count < TranslatedSegmentsMax; count++)
         {
             var (rawEnd, end) = (EndOf(path, raw), EndOf(normalized, at));
-            var suffix = SuffixOf(path[raw..rawEnd]);
-            if (end > at + 1 && TryItem(normalized[..(end - suffix)], out var address))
+            var suffix = SuffixOf(path[raw..rawEnd], normalized[..end]);
+            if (end > at + 1 && TryItem(normalized[..(end - suffix)], normalized[(end - suffix)..end], out var address))
             {
                 if (address.Kind == AddressKind.Elsewhere)
                 {
                     UrlTranslator.Truncate(output, written);
                     output.Write(path[..start]);
                     WriteElsewhere(Encoding.UTF8.GetBytes(address.Detail), output);
+                    if (output.WrittenSpan.EndsWith(path[(rawEnd - suffix)..rawEnd])) suffix = 0;
                 }
                 else
                 {
@@ -82,14 +83,16 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
         return true;
     }
 
-    // The length of a format suffix, as in '/ID.json'. Only after a generated number is it certainly no part of a name.
-    private int SuffixOf(ReadOnlySpan<byte> segment) =>
-        ids.Direction == Direction.ToLocal && segment.IndexOf((byte)'.') is > 1 and var dot && char.IsAsciiDigit((char)segment[1])
+    // The length of a format suffix, as in '/ID.json'. Unless a profile names it, only a generated number shows it to be no part of a name.
+    private int SuffixOf(ReadOnlySpan<byte> segment, ReadOnlySpan<byte> normalized) =>
+        ids.Service.Paths.Has(PathFeatures.Suffix) && ids.Match(normalized).Suffix is [_, ..] named
+        && segment.EndsWith(normalized[^named.Length..]) ? named.Length
+        : ids.Direction == Direction.ToLocal && segment.IndexOf((byte)'.') is > 1 and var dot && char.IsAsciiDigit((char)segment[1])
         && PathNormalizer.IsPlain(segment) && IdShape.IsMadeNumber(Encoding.ASCII.GetString(segment[1..dot]))
             ? segment.Length - dot
             : 0;
 
-    private bool TryItem(ReadOnlySpan<byte> normalized, out ReplicaAddress address)
+    private bool TryItem(ReadOnlySpan<byte> normalized, ReadOnlySpan<byte> suffix, out ReplicaAddress address)
     {
         address = default;
         if (!ids.Service.Paths.IsDeepEnoughForItem(normalized)) return false;
@@ -101,11 +104,10 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
             case PathKind.Item:
                 return ids.TryTranslateSegment(service, match.Resource!.Name, match.Id, normalized, out address);
             case PathKind.Convention:
-                var collection = ResourceNames.CollectionOf(normalized);
-                return !collection.IsEmpty
-                    && ids.TryTranslateSegment(service, Encoding.UTF8.GetString(collection), match.Id, normalized, out address);
+                return TryByConvention(match.Id, normalized, suffix, out address);
             case PathKind.Collection when ItemAtFurtherPath(match, normalized) is { } item:
-                return ids.Match(item).Kind == PathKind.Item && TryItem(item, out address) && address.Kind != AddressKind.Elsewhere;
+                return ids.Match(item).Kind == PathKind.Item && TryItem(item, default, out address)
+                    && address.Kind != AddressKind.Elsewhere;
             case PathKind.Action when match.Action.LastIndexOf((byte)'/') is > 0 and var last:
                 var below = Encoding.UTF8.GetString(match.Action[..last]);
                 foreach (var other in match.Resource!.IdsBelow)
@@ -121,6 +123,15 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
             default:
                 return false;
         }
+    }
+
+    // What '/issues.json' creates is at '/issues/ID.json'.
+    private bool TryByConvention(ReadOnlySpan<byte> id, ReadOnlySpan<byte> normalized, ReadOnlySpan<byte> suffix, out ReplicaAddress address)
+    {
+        address = default;
+        var (service, collection) = (ids.Service.Name, Encoding.UTF8.GetString(ResourceNames.CollectionOf(normalized)));
+        return collection.Length > 0 && (ids.TryTranslateSegment(service, collection, id, normalized, out address)
+            || (!suffix.IsEmpty && ids.TryTranslateSegment(service, collection + Encoding.UTF8.GetString(suffix), id, normalized, out address)));
     }
 
     // The item of which a path is a further one, if both end in its id; else null.

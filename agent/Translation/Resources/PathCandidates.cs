@@ -32,11 +32,30 @@ public static class PathCandidates
     }
 
     /// <summary>The values of a representation that may be on record as its id, by any profile.</summary>
-    public static List<string> PossibleIdsIn(ResourceProfile resource, ReadOnlySpan<byte> body)
+    public static List<string> PossibleIdsIn(ResourceProfile resource, string collection, ReadOnlyMemory<byte> body)
     {
-        var ids = new List<string?> { GuessedIdIn(resource, body), IdIn(resource, body) };
-        foreach (var field in resource.Rules.Fields.Addresses) ids.Add(JsonFields.Read(field, body));
-        return [.. ids.Where(IsSegment).OfType<string>().Distinct()];
+        var item = Unwrapped(body);
+        var ids = new List<string?> { GuessedIdIn(resource, body.Span), IdIn(resource, body.Span), IdIn(resource, item.Span) };
+        ids.AddRange(ScalarsOf(item).Where(member => IdNames.IsOwn(member.Key, collection)).Select(static member => member.Value));
+        foreach (var field in resource.Rules.Fields.Addresses) ids.Add(JsonFields.Read(field, item.Span));
+        return [.. ids.Append(OnlyUuidIn(item)?.Value).Where(IsSegment).OfType<string>().Distinct()];
+    }
+
+    /// <summary>The values of a create's body that may be the id of what it makes, the most likely first.</summary>
+    public static string[] RequestedIds(ResourceProfile resource, string collection, ReadOnlyMemory<byte> sent) =>
+        [.. PossibleIdsIn(resource, collection, sent).Take(Bounds.PathCandidatesMax / 2)];
+
+    /// <summary>The one member of an item whose name says that it has the item's id; null when none does, or several.</summary>
+    public static KeyValuePair<string, string>? OwnIdIn(ReadOnlyMemory<byte> item, string collection) =>
+        ScalarsOf(item).FindAll(member => IdNames.IsOwn(member.Key, collection) && IsSegment(member.Value)) is [var only] ? only : null;
+
+    /// <summary>Whether two representations have each of two values, and in the same member.</summary>
+    public static bool HaveBoth(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other, string id, string secondId)
+    {
+        var (first, second) = (ScalarsOf(Unwrapped(one)), ScalarsOf(Unwrapped(other)));
+        var shared = first.FindAll(second.Contains);
+        return shared.Exists(member => member.Value == id) && shared.Exists(member => member.Value == secondId)
+            && first.TrueForAll(member => !IdNames.IsBare(member.Key) || shared.Contains(member));
     }
 
     /// <summary>The texts and numbers at any depth of a JSON body that may be a segment of a path.</summary>
@@ -84,11 +103,8 @@ public static class PathCandidates
     public static string[] WithoutId(
         ResourceProfile resource, string aboveItem, string location, ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> sent)
     {
-        // As 'itemId' or 'item_id' is for /items.
-        var (kind, inner) = (aboveItem[(aboveItem.LastIndexOf('/') + 1)..].TrimEnd('s'), Unwrapped(body));
-        string[] keys = ["pk", "id", $"{kind}id", $"{kind}_id"];
-        var ids = ScalarsOf(inner).Where(member => keys.Contains(member.Key, StringComparer.OrdinalIgnoreCase))
-            .Select(static member => member.Value);
+        var inner = Unwrapped(body);
+        var ids = ScalarsOf(inner).Where(member => IdNames.IsOwn(member.Key, aboveItem)).Select(static member => member.Value);
         var isRelative = PathIn(location) is null && !location.Any(static c => c is '?' or '#');
         var names = ids.Prepend(isRelative ? Uri.UnescapeDataString(location.TrimEnd('/').Split('/')[^1]) : null);
         return

@@ -39,7 +39,8 @@ public static class Representation
         }
     }
 
-    private static bool Agrees(JsonElement whole, JsonElement part, ImmutableArray<string> keys)
+    /// <summary>Whether a value nowhere contradicts the one that a request has in its place.</summary>
+    internal static bool Agrees(JsonElement whole, JsonElement part, ImmutableArray<string> keys)
     {
         if (whole.ValueKind is JsonValueKind.Null || part.ValueKind is JsonValueKind.Null) return true;
         if (whole.ValueKind != part.ValueKind) return false;

@@ -25,6 +25,11 @@ internal sealed class Tracker
 
     public bool HasLinks { get; set; }
 
+    public bool HasLists { get; set; } = true;
+
+    /// <summary>What each path must end in.</summary>
+    public string Suffix { get; set; } = "";
+
     public bool SendsLocation { get; set; }
 
     /// <summary>Makes ids; null counts them.</summary>
@@ -65,7 +70,8 @@ internal sealed class Tracker
         var (method, path) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?')[0]);
         if (IsBusy($"{method} {path}")) return Answer(503, null);
         if (WithoutSlash != 0 && !path.EndsWith('/')) return Answer(WithoutSlash, null, $"Location: {path}/\r\n");
-        path = Route(path.TrimEnd('/'));
+        if (!path.EndsWith(Suffix, StringComparison.Ordinal)) return Answer(406, null);
+        path = Route(path[..^Suffix.Length].TrimEnd('/'));
         var body = asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : [];
         if (path == "/me") return Answer(200, new JsonObject { ["login"] = "ada" });
         if (method == "POST" && path.EndsWith("/sell", StringComparison.Ordinal)) return Sell(path[..^"/sell".Length]);
@@ -109,7 +115,7 @@ internal sealed class Tracker
 
     private Task<string?> Collection(string method, string path)
     {
-        if (!_numbers.ContainsKey(path)) return Answer(404, null);
+        if (!HasLists || !_numbers.ContainsKey(path)) return Answer(404, null);
         var paths = Items.Keys.Where(key => key[..key.LastIndexOf('/')] == path).ToArray();
         var list = new JsonArray([.. paths.Select(key => Items[key].DeepClone())]);
         foreach (var key in method == "DELETE" ? paths : []) Items.Remove(key);

@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution.Jobs;
@@ -60,6 +61,9 @@ internal sealed record ExecutionJob(
 
     /// <inheritdoc cref="RetryState.Namesakes"/>
     public IReadOnlyCollection<string>? Namesakes { get; init; }
+
+    /// <summary>A create's collection as it was just before the request; null when it was not read.</summary>
+    public CollectionSnapshot? Collection { get; init; }
 
     /// <inheritdoc cref="RetryState.DropsPreferences"/>
     public bool DropsPreferences { get; init; }

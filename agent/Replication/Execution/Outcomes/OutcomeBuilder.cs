@@ -12,7 +12,11 @@ namespace Cheops.Agent.Replication.Execution.Outcomes;
 /// <summary>Makes the outcome of an executed operation: the replica's id and identity, and whether it is terminating.</summary>
 internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids, JobReader replicas, Journal journal)
 {
-    private readonly PathFinder _paths = new(context, ids, replicas);
+    private readonly UnnamedCreates _paths = new(context, ids, replicas, new PathFinder(context, ids, replicas));
+
+    /// <inheritdoc cref="UnnamedCreates.ListBeforeAsync"/>
+    public ValueTask<CollectionSnapshot?> ListBeforeAsync(ExecutionJob job, CancellationToken cancellation) =>
+        _paths.ListBeforeAsync(job, cancellation);
 
     /// <summary>The outcome of an operation that a read has shown to be executed.</summary>
     public ValueTask<ExecutionOutcome> DoneAsync(ExecutionJob job, OutcomeEvidence evidence) =>
@@ -70,11 +74,12 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
 
     private async Task<ExecutionOutcome> CreatedAsync(ExecutionJob job, BufferedResponse response, string localId)
     {
-        var (address, warning) = await _paths.FindAsync(job, response, localId);
+        var found = await _paths.FindAsync(job, response, localId);
+        var (address, warning) = found;
         if (response.Status == 201) NoteCreated(job, address.Id);
 
         // The journal has the guess, and not all of the response that has disproved it.
-        if (!address.HasIdInPath && address.ToString() != localId && journal.Find(job.Operation.Id) is not null)
+        if ((found.IsByLookup || !address.HasIdInPath) && address.ToString() != localId && journal.Find(job.Operation.Id) is not null)
             await journal.NoteResponseAsync(job.Operation.Id, response.Status, address.ToString());
         var outcome = Done(job, response.Status, address.ToString(), response);
         return warning.Length == 0 ? outcome : outcome with { Result = outcome.Result with { Excerpt = Excerpts.Of(warning) } };

@@ -5,6 +5,8 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
@@ -14,7 +16,15 @@ namespace Cheops.Agent.Replication.Execution.Outcomes;
 /// <summary>Where a new replica is.</summary>
 /// <param name="Address">Its address; the id is empty when the request seems to have made nothing.</param>
 /// <param name="Warning">Why its path is not known, for the client; empty when it is.</param>
-internal readonly record struct FoundPath(ReplicaAddress Address, string Warning = "");
+internal readonly record struct FoundPath(ReplicaAddress Address, string Warning = "")
+{
+    /// <summary>Whether the create's response does not lead to the address, so that it cannot be found again after a crash.</summary>
+    public bool IsByLookup { get; init; }
+
+    /// <summary>A replica without a known path. <paramref name="line"/> is what a profile needs.</summary>
+    public static FoundPath Unknown(ReplicaAddress address, string reason, string line) =>
+        new(address, $"created, but later changes may not be replicated: {reason}. A profile needs {line}");
+}
 
 /// <summary>
 /// Finds the path of a new replica where neither the profile nor <c>Location</c> gives it. The guess is the collection's path with the
@@ -58,6 +68,15 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
         }
     }
 
+    /// <summary>The address of a create's replica that has an id, and is at a path of this site.</summary>
+    public ReplicaAddress AddressAt(DecodedOperation create, string id, string path)
+    {
+        var slash = path.LastIndexOf('/');
+        if (path[..slash] == ids.LocalCollection(create) && id == Uri.UnescapeDataString(path[(slash + 1)..])) return new(id);
+        var address = new ReplicaAddress(id, AddressKind.Elsewhere, ids.MetaPathOf(create.Replicant, path[..slash]) + path[slash..]);
+        return address.FitsRecord ? address : new("", AddressKind.Unknown);
+    }
+
     // Null when no path is proven.
     private async Task<FoundPath?> TryAsync(Search search)
     {
@@ -84,13 +103,22 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
             var isOwn = path == $"{aboveItem}/{Uri.EscapeDataString(search.MetaId)}";
             var isTaken = !isOwn && ids.IsReplicaAt(key, path);
             if (search.IsAbove(path) || (isTaken && !search.HasOnlyLocation)) continue;
-            var shown = await ReadAsync(search, path);
+            var (at, shown) = await ReadInFormatAsync(search, path);
 
             // A service may answer a repeated create with what the first one has made.
-            if (IsProven(search, path, shown)) return isTaken ? Nothing : new(AddressAt(search, aboveItem, path, shown));
+            if (IsProven(search, path, shown)) return isTaken ? Nothing : new(AddressAt(search.Operation, IdAt(search, at, shown), at));
         }
 
         return null;
+    }
+
+    // A service whose collections have a format suffix may show its items in JSON only with that suffix.
+    private async Task<(string Path, BufferedResponse? Read)> ReadInFormatAsync(Search search, string path)
+    {
+        var (read, suffix) = (await ReadAsync(search, path), IdNames.SuffixOf(search.Path));
+        if (suffix.Length == 0 || IdNames.SuffixOf(path) == suffix || (read is { Status: 200 } && JsonTree.IsObject(read.Body.Span)))
+            return (path, read);
+        return await ReadAsync(search, path + suffix) is { Status: 200 } formatted ? (path + suffix, formatted) : (path, read);
     }
 
     // A response that is no 201 may show a resource that was there before, such as a search's best match.
@@ -105,19 +133,16 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
                 || PathCandidates.Reflects(search.Resource, read.Body, ids.ToLocal(operation, operation.Body)));
     }
 
-    private ReplicaAddress AddressAt(Search search, string aboveItem, string path, BufferedResponse? read)
+    private static string IdAt(Search search, string path, BufferedResponse? read)
     {
-        var slash = path.LastIndexOf('/');
-        var last = Uri.UnescapeDataString(path[(slash + 1)..]);
-        var id = search.Id.Length > 0 ? search.Id : last.Any(char.IsControl) ? "" : last;
+        if (search.Id.Length > 0) return search.Id;
+        var last = Uri.UnescapeDataString(path[(path.LastIndexOf('/') + 1)..]);
+        if (IdNames.SuffixOf(search.Path).Length > 0) last = IdNames.WithoutSuffix(last);
 
         // The number in a path may be another resource's id.
-        if (search.Id.Length == 0 && IdShape.Of(last) == IdKind.Number && read is { Status: 200 })
-            id = PathCandidates.IdIn(search.Resource, PathCandidates.Unwrapped(read.Body).Span) ?? id;
-        if (id == last && path[..slash] == aboveItem) return new(id);
-        var address = new ReplicaAddress(
-            id, AddressKind.Elsewhere, ids.MetaPathOf(search.Operation.Replicant, path[..slash]) + path[slash..]);
-        return address.FitsRecord ? address : new("", AddressKind.Unknown);
+        return IdShape.Of(last) == IdKind.Number && read is { Status: 200 }
+            ? PathCandidates.IdIn(search.Resource, PathCandidates.Unwrapped(read.Body).Span) ?? last
+            : last.Any(char.IsControl) ? "" : last;
     }
 
     private FoundPath GiveUp(Search search)
@@ -129,23 +154,24 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
             var uuid = PathCandidates.OnlyUuidIn(search.Response.Body);
             if (uuid is { Key: var member } && CredentialNames.Has(member) && !member.EndsWith("id", StringComparison.OrdinalIgnoreCase))
                 uuid = null;
+            if (status == 201) uuid ??= PathCandidates.OwnIdIn(search.Response.Body, collection);
             if (uuid is null && status != 201) return IsCovered(search) ? Nothing : Nothing with { Warning = NoSignOfCreate(collection) };
             var field = uuid?.Key is { Length: <= 64 } name && !name.Any(char.IsControl) ? name : null;
             var line = ProfileAdvice.ItemLine(collection, null, field);
-            return Unknown(new(uuid?.Value ?? "", AddressKind.Unknown, field ?? ""), "the response names no path", line);
+            return FoundPath.Unknown(new(uuid?.Value ?? "", AddressKind.Unknown, field ?? ""), "the response names no path", line);
         }
 
         if (read is { Status: 200 })
         {
             var line = ProfileAdvice.ItemLine(collection, collection, null);
-            return Unknown(new(search.Id, AddressKind.Unknown), "another resource has its id in the path", line);
+            return FoundPath.Unknown(new(search.Id, AddressKind.Unknown), "another resource has its id in the path", line);
         }
 
         // A profile that names the kind says where its items are. Only another resource there disproves that.
         if (!search.Resource.Collection.IsConvention && !search.WasBusy) return new(new ReplicaAddress(search.Id));
         var unconfirmed = new ReplicaAddress(search.Id, AddressKind.Unconfirmed);
         return read is { Status: 405 or 410 or 501 } || (read is { Status: 404 } && status != 202)
-            ? Unknown(unconfirmed, $"a read by its id gives {read.Status}", ProfileAdvice.ItemLine(collection, null, null))
+            ? FoundPath.Unknown(unconfirmed, $"a read by its id gives {read.Status}", ProfileAdvice.ItemLine(collection, null, null))
             : new(unconfirmed);
     }
 
@@ -165,9 +191,6 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
         "executed, but the response names no path, so later changes of the new resource are not replicated. A profile needs "
         + $"{ProfileAdvice.ItemLine(collection, collection, null)}, \"idChosenBy\": \"client\" for a field of the request, "
         + "or \"items\": \"none\" if nothing is created";
-
-    private static FoundPath Unknown(ReplicaAddress address, string reason, string line) =>
-        new(address, $"created, but later changes may not be replicated: {reason}. A profile needs {line}");
 
     // A service whose collections end in a slash has its items end in one, too.
     private async Task<BufferedResponse?> ReadAsync(Search search, string path)

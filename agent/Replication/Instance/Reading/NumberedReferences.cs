@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
@@ -226,6 +227,14 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         if (operation.IsSiteOperation) options = ReadOptions.WithFallback;
         var user = operation with { Replicant = key };
         var reply = await reader.GetAsync(user, path, options, cancellation);
+
+        // A service whose paths have a format suffix may show a parent only with it.
+        if (referent.Resource == None && IdNames.SuffixOf(operation.Path) is [_, ..] suffix && reply.Response is { } plain
+            && (plain.Status is 404 or 406 or 422 || (plain.Status == 200 && !JsonTree.IsObject(plain.Body.Span))))
+        {
+            reply = await reader.GetAsync(user, path + suffix, options, cancellation);
+        }
+
         return reply.Response is { Status: 404 or 405 or 501 } && IsDeleted(operation, referent)
             ? await ListedParts.FindAsync(reader, user, options, cancellation) ?? reply
             : reply;

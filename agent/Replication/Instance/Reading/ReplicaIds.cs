@@ -114,7 +114,7 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         var (id, key) = (found?.Id ?? "", operation.Replicant);
         if (found is { Kind: AddressKind.ById } || (key.MetaId.Length > 0 && resource.IdChosenBy == IdChooser.Client)) return id;
         if (CouldBeTrusted(operation, response, id) && _proven.Find(KindOf(operation))) return id;
-        var aboveItem = LocalCollection(operation);
+        var aboveItem = IdNames.WithoutSuffix(LocalCollection(operation));
         var others = PathCandidates.Of(resource, aboveItem, response.Header("Location"), response.Body);
         if (id.Length == 0)
         {
@@ -123,7 +123,10 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
             others = [.. others.Union(guesses).Take(Bounds.PathCandidatesMax)];
         }
 
-        return ReplicaAddress.Guess(id, [.. others.Where(path => path != $"{aboveItem}/{Uri.EscapeDataString(id)}")]).ToString();
+        // What '/users.json' creates is not below it.
+        var byId = $"{aboveItem}/{Uri.EscapeDataString(id)}";
+        others = id.Length > 0 && IdNames.SuffixOf(key.Collection).Length > 0 ? [.. others.Union([byId])] : [.. others.Except([byId])];
+        return ReplicaAddress.Guess(id, others).ToString();
     }
 
     /// <summary>

@@ -256,8 +256,7 @@ internal sealed class InstanceClient(
         await using (body)
         {
             if (caller.AsFrontProxy && !request.IsOneRequest) return Refusal("the operation is not a valid HTTP request");
-            if (needsSlash || TrailingSlash.IsInProfile(operation, request.Target.Span))
-                request = TrailingSlash.AddTo(request);
+            request = PathEndings.AddTo(request, needsSlash ? "/" : PathEndings.LackingIn(operation, request.Target.Span));
             var trace = Spans is null ? OperationTrace.PassedOnFrom(operation) : OperationSpans.ContextOf(operation);
             using var visit = workflows?.Enter(operation, trace?.Parent ?? default, ref request);
             var call = trace is null ? null : Trace(operation, trace, visit?.Workflow, ref request);
@@ -268,7 +267,7 @@ internal sealed class InstanceClient(
             InFlight.Note(operation, request, reply);
         }
 
-        return TrailingSlash.IsAskedFor(reply.Response, request.Target.Span)
+        return PathEndings.IsSlashAskedFor(reply.Response, request.Target.Span)
             ? await SendAsAsync(operation, caller, build, receive, cancellation, needsSlash: true)
             : await AsDeclaredAsync(operation, caller, request, reply, cancellation);
     }

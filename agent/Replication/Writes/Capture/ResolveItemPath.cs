@@ -53,7 +53,8 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
     {
         var (operation, key) = (write.Operation, record.Key);
         var path = operation.Path;
-        var below = Encoding.ASCII.GetString(MatchOf(write).Action).TrimEnd('/') + (path.EndsWith('/') ? "/" : "");
+        var match = MatchOf(write);
+        var below = match.Suffix + Encoding.ASCII.GetString(match.Action).TrimEnd('/') + (path.EndsWith('/') ? "/" : "");
         if (path.Length <= below.Length || !path.EndsWith(below, StringComparison.Ordinal)) return null;
         var item = path[..^below.Length];
         var slash = item.LastIndexOf('/');

@@ -65,7 +65,7 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
     {
         var head = request.Exchange.Request;
         var action = Encoding.ASCII.GetString(match.Action).TrimEnd('/');
-        var item = path[..^action.Length];
+        var item = path[..^(action.Length + match.Suffix.Length)];
         var slash = item.LastIndexOf('/');
         if ((known?.MetaId ?? DecodeId(item[(slash + 1)..])) is not { } id)
             return NotReplicable(head, item, "the id has control characters or invalid UTF-8, and a replicant's id must be text");

@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
@@ -25,8 +26,8 @@ internal sealed class PathSpellings(WriteParts parts)
         path.ContainsAny(Marks) || path.IndexOf("//"u8) >= 0 || path.IndexOf("/0"u8) >= 0;
 
     /// <summary>Gives a request the replicant's own spelling if the service shows both to be one resource. In doubt, it warns.</summary>
-    /// <returns>Whether the request has another path now.</returns>
-    public async Task<bool> RespellAsync(PlannedRequest request)
+    /// <returns>Whether the request has another path now; null after a warning.</returns>
+    public async Task<bool?> RespellAsync(PlannedRequest request)
     {
         var exchange = request.Exchange;
         var path = Normalized(Encoding.ASCII.GetString(exchange.ResourcePath));
@@ -47,7 +48,7 @@ internal sealed class PathSpellings(WriteParts parts)
             exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(parts.Context.Site, text));
         }
 
-        if (isSame != true) return false;
+        if (isSame != true) return isSame;
         if (exchange.About is not null) exchange.About = Encoding.ASCII.GetBytes(own + rest);
         else exchange.ReplacePath(Encoding.ASCII.GetBytes(own + rest), asksForJson: HasSuffix(spelled) && !HasSuffix(own));
         return true;
@@ -60,6 +61,7 @@ internal sealed class PathSpellings(WriteParts parts)
         in PlannedRequest request, string own, string asSpelled, BufferedResponse? other, string asOwn, BufferedResponse? replica)
     {
         if (other is not { Status: 200 } || replica is not { Status: 200 }) return null;
+        if (asSpelled == asOwn) return true;
         if (request.Profile.Paths.Match(Encoding.ASCII.GetBytes(own)).Resource is not { } kind) return null;
         if (kind.HasLooseIds && DiffersInIdCase(asSpelled, asOwn)) return true;
         if (PathCandidates.AreSame(kind, PathCandidates.IdIn(kind, replica.Body.Span) ?? "", replica.Body, other.Body) == false)
@@ -91,9 +93,12 @@ internal sealed class PathSpellings(WriteParts parts)
 
             var (item, bare) = ($"{above}/{segment}", $"{above}/{Bare(segment)}");
             var (hints, dotted) = (_store.Hints, segment.Contains('.', StringComparison.Ordinal) ? $"{Lower(item)}." : null);
+
+            // What '/users.json' has created is at '/users/ID.json'.
+            var formatted = IdNames.SuffixOf(segment) is [_, ..] suffix && IdShape.IsUnique(Bare(segment)) ? $"{above}{suffix}/{Bare(segment)}" : null;
             above = item;
             foreach (var candidate in (string?[])[
-                item, Lower(item), hints.WithCapitals(service, item), dotted, bare, Lower(bare), hints.WithCapitals(service, bare)])
+                item, Lower(item), hints.WithCapitals(service, item), dotted, bare, Lower(bare), hints.WithCapitals(service, bare), formatted])
             {
                 if (candidate is null || _store.AtItem(service, Encoding.ASCII.GetBytes(candidate)) is not { } record) continue;
                 var asGiven = found is null ? path[..end] : found.Own + path[found.Spelled.Length..end];

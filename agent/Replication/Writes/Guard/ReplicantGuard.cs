@@ -22,8 +22,8 @@ namespace Cheops.Agent.Replication.Writes.Guard;
 
 /// <summary>
 /// Keeps a write from changing one replica alone in silence. Another spelling of a replicant's path becomes its own
-/// (<see cref="PathSpellings"/>). A write of a replica whose path is not known is refused (<see cref="UnknownPaths"/>). A write below a
-/// replicant, a batch, and a write of a whole collection that reaches one site get a warning.
+/// (<see cref="PathSpellings"/>). So does a path with a second id, and a write by any other path of a replica is refused
+/// (<see cref="UnknownPaths"/>). A write below a replicant, a batch, and a write of a whole collection that reaches one site get a warning.
 /// </summary>
 /// <remarks>
 /// A path below a replicant may be an action, a search, or a collection with the site's own resources. Only the first should reach all
@@ -40,7 +40,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
     {
         // Another site's agent examines what is sent there.
         if (!parts.Index.Any || plan is SitePlan { IsLocal: false } || RequestPlanner.IsRead(request.Exchange.Request)) return false;
-        return _unknown.MayApply(request) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
+        return parts.Index.Store.MayHaveUncertain(request.Service) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
             || MovesAndLocks.HasDestination(request.Exchange.Request) || (plan is not AllPlan && !CollectionOfBatch(request).IsEmpty)
             || MayBeOtherPath(request, plan) || WritesCollectionHereAlone(request, plan);
     }
@@ -64,18 +64,20 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         if (isPart && plan is SpreadPlan && AtParent(request, plan) is { } atParent) return (atParent, null);
         if (SubjectOfAction(request, shape) is { } subject) plan = AtSitesOf(subject);
         if (named is null && !(isPart && (request.MayBeElsewhere || plan is SpreadPlan))) WarnOfOthers(request, plan, shape.Resource);
-        var (problem, isOwn) = await _unknown.CheckAsync(request, shape, named?.Record);
+        var (problem, isOwn) = named?.Record is { } record ? await _unknown.CheckAsync(request, shape, record) : default;
         return (isOwn ? new SitePlan(_site, IsLocal: true) : plan, problem);
     }
 
-    // A path that spells a replicant's in another way gets that replicant's plan.
+    // A path that spells a replicant's in another way, or has its second id, gets that replicant's plan.
     private async ValueTask<(Plan Plan, Problem? Refusal)> CheckSpellingAsync(PlannedRequest request, Plan plan)
     {
         var exchange = request.Exchange;
         parts.Index.Store.Hints.Complete(parts.Index.Store);
         if (request.Match.Kind == PathKind.None && _unknown.WhyNotUndescribed(request) is { } undescribed) return (plan, undescribed);
-        if (!await _spellings.RespellAsync(request) || parts.Index.Find(request.Service, exchange.ResourcePath) is not { } respelled)
-            return (plan, null);
+        var (refusal, isRespelled) = await _spellings.RespellAsync(request) is var isSpelling and not false
+            ? (null, isSpelling == true)
+            : await _unknown.ResolveAsync(request, namesSeveralSites: plan is AllPlan);
+        if (!isRespelled || parts.Index.Find(request.Service, exchange.ResourcePath) is not { } respelled) return (plan, refusal);
         return WhyNotRespelled(request, plan, respelled) is { } elsewhere
             ? (plan, elsewhere)
             : (AtSitesOf(respelled) with { Replicant = respelled }, null);
@@ -133,7 +135,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
 
     private bool MayBeOtherPath(in PlannedRequest request, Plan plan) =>
         plan is not AllPlan { Replicant: not null }
-        && (parts.Index.Store.Hints.MayHaveAny || PathSpellings.MayBeUnusual(request.Exchange.ResourcePath))
+        && (parts.Index.Store.Hints.MayHaveAny || _unknown.MayApply(request) || PathSpellings.MayBeUnusual(request.Exchange.ResourcePath))
         && !AboutFinder.OnlyReads(request.Exchange, request.Profile);
 
     // The request was planned, and its user established, for another resource. That holds only where all replicas are meant anyway.

@@ -1,8 +1,10 @@
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Resources;
@@ -13,22 +15,24 @@ using Cheops.Proto.Problems;
 namespace Cheops.Agent.Replication.Writes.Guard;
 
 /// <summary>
-/// Refuses a write of a replica by a path that is not the one on record. No path was found when the replica was made, or the
-/// profile has changed since, or the service takes a name in the place of its id.
+/// Recognizes a write of a replica by a path that is not the one on record. With a second id of the replica, the write gets the recorded
+/// path. It is refused if no path was found when the replica was made, if the profile has changed since, or if the path is elsewhere.
 /// </summary>
 /// <remarks>
-/// Where a create's response has neither an id nor a name, no path can be read. Later changes of that resource stay at one site.
 /// A replicant keeps the ids that were found at its create, and a later profile does not correct a wrong one. Without a creation time, a
 /// change by that id may reach another resource. A change by another field than the id is not recognized if the item has no read.
 /// </remarks>
 internal sealed class UnknownPaths(WriteParts parts)
 {
+    private const string NoPath = "its path at each site is not known";
+
     private readonly string _site = parts.Context.Site;
     private readonly ReplicantStore _store = parts.Index.Store;
+    private readonly SuspectPaths _suspects = new(parts.Index.Store);
+    private readonly SecondPaths _paths = new(parts.Context, parts.Index.Store);
 
-    /// <summary>Whether a write may be such a one, apart from those that <see cref="PathHints"/> suggest; false is certain.</summary>
-    public bool MayApply(in PlannedRequest request) =>
-        _store.HasAny(request.Service) && (_store.MayHaveUncertain(request.Service) || HasNameForId(request));
+    /// <inheritdoc cref="SuspectPaths.MayApply"/>
+    public bool MayApply(in PlannedRequest request) => _suspects.MayApply(request);
 
     /// <summary>Why a write is refused that the profile does not describe; null unless its path is a replica's.</summary>
     public Problem? WhyNotUndescribed(in PlannedRequest request)
@@ -38,10 +42,36 @@ internal sealed class UnknownPaths(WriteParts parts)
         return Refusal(record, "the profile does not describe its path", $"Put \"collection\": \"{record.Key.Collection}\" into it");
     }
 
-    /// <returns>IsOwn says that the path only looks like that of a replica, and has a resource of this site's own.</returns>
-    public async Task<(Problem? Problem, bool IsOwn)> CheckAsync(PlannedRequest request, RequestShape shape, ReplicantRecord? named)
+    /// <summary>Examines a write whose path names no replicant. In doubt, it warns.</summary>
+    /// <returns>IsRespelled says that the request has a replicant's own path now.</returns>
+    public async Task<(Problem? Refusal, bool IsRespelled)> ResolveAsync(PlannedRequest request, bool namesSeveralSites)
     {
-        if (named is null) return (WhyNotByUncertainId(request) ?? await WhyNotByContentAsync(request, shape), false);
+        if (RequestShape.Of(request, known: null).Shape is not { Kind: not null } shape) return default;
+        if (WhyNotByUncertainId(request) is { } uncertain) return (uncertain, false);
+        if (_suspects.ItemOf(request, shape, namesSeveralSites) is not { } item) return default;
+
+        var (slash, kind) = (item.LastIndexOf('/'), shape.Resource);
+        var key = new ReplicantKey(request.Service, _store.MetaPathOf(request.Service, item[..slash]), Uri.UnescapeDataString(item[(slash + 1)..]));
+        if (await ReadAsync(request, key, kind, item) is not { Status: 200 } read) return default;
+        var second = await _paths.FindAsync(key, kind, read, path => ReadAsync(request, key, kind, path));
+        if (second is not { Record: var record } || !parts.IsShared(record)) return default;
+        if (second.Evidence == PathEvidence.Doubtful)
+        {
+            var text = $"{item} may be the replicant {record.Key.DisplayPath()}, which this request changes at {_site} alone. "
+                + second.AdviceAt(_site);
+            request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
+            return default;
+        }
+
+        if (second.Evidence == PathEvidence.SecondId && TryRespell(request.Exchange, item, record)) return (null, true);
+        var reason = record.AddressAt(_site) is { IsUncertain: true } ? NoPath : $"its recorded path is {record.Key.DisplayPath()}";
+        return (Refusal(record, reason, second.AdviceAt(_site)), false);
+    }
+
+    /// <summary>Examines a write whose path names a replicant.</summary>
+    /// <returns>IsOwn says that the path only looks like that of a replica, and has a resource of this site's own.</returns>
+    public async Task<(Problem? Problem, bool IsOwn)> CheckAsync(PlannedRequest request, RequestShape shape, ReplicantRecord named)
+    {
         if (!parts.IsShared(named)) return default;
         var isLost = named.LocalIds.Keys.Any(site => named.AddressAt(site)?.Kind == AddressKind.Unknown);
         if (named.AddressAt(_site) is not { IsUncertain: true } here) return (isLost ? NotFound(named, null, null) : null, false);
@@ -51,6 +81,16 @@ internal sealed class UnknownPaths(WriteParts parts)
         var namesSites = request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
         if (isAnother && !namesSites && !SegmentsOf(request).Contains(Uri.EscapeDataString(named.Key.MetaId))) return (null, true);
         return (isLost || isAnother || item is { Status: 404 or 410 } ? NotFound(named, null, null) : null, false);
+    }
+
+    // A request about an item has the id in a place of its own, which stays as it is.
+    private bool TryRespell(Exchange exchange, string item, ReplicantRecord record)
+    {
+        var path = Encoding.ASCII.GetString(exchange.Path);
+        if (exchange.About is not null || !path.StartsWith(item, StringComparison.Ordinal)) return false;
+        var own = record.Key.ItemPath(record.AddressAt(_site)?.Kind == AddressKind.Elsewhere ? record.LocalIds[_site] : record.Key.MetaId);
+        exchange.ReplacePath(Encoding.ASCII.GetBytes(own + path[item.Length..]), asksForJson: false);
+        return true;
     }
 
     private static string[] SegmentsOf(in PlannedRequest request) =>
@@ -73,73 +113,13 @@ internal sealed class UnknownPaths(WriteParts parts)
         return null;
     }
 
-    // The path may have any of a replica's fields in place of its id, so only the resource itself shows whether it is one.
-    private async Task<Problem?> WhyNotByContentAsync(PlannedRequest request, RequestShape shape)
-    {
-        var kind = shape.Resource;
-        if (shape.MetaId.Length == 0 || kind.HasNoItems) return null;
-        var key = new ReplicantKey(request.Service, shape.Collection, shape.MetaId);
-        var aboveItem = parts.Instance.Ids.MetaPathOf(key, key.Collection);
-        var collection = IsSuspect(request, aboveItem) ? aboveItem : ResourcePaths.CollectionOf(request.Profile.Paths, aboveItem);
-        if (collection is null || !IsSuspect(request, collection)) return null;
-        if (await ReadAsync(request, key, kind, key.ItemPath()) is not { Status: 200 } read) return null;
-
-        foreach (var id in PathCandidates.PossibleIdsIn(kind, read.Body.Span))
-        {
-            if (ReplicaWith(key with { Collection = collection, MetaId = id }) is not { } record) continue;
-            if (record.AddressAt(_site) is { IsUncertain: true })
-            {
-                if (id == PathCandidates.GuessedIdIn(kind, read.Body.Span))
-                    return NotFound(record, aboveItem, PathCandidates.MemberWith(read.Body, shape.MetaId));
-            }
-            else if (HasOtherPaths(request, collection)
-                && IsReplica(kind, record, read, await ReadAsync(request, key, kind, record.Key.ItemPath(record.LocalIds[_site]))))
-            {
-                const string Advice = "Use that path, with a profile that names the same 'id' as when the resource was created";
-                return Refusal(record, $"its recorded path is {record.Key.DisplayPath()}", Advice);
-            }
-        }
-
-        return null;
-    }
-
     // The read ends in a slash if the request does, since some services have one at the end of each path.
     private async Task<BufferedResponse?> ReadAsync(PlannedRequest request, ReplicantKey key, ResourceProfile kind, string path) =>
         (await parts.ReadAsClientAsync(request, key, kind.Name, request.Exchange.Path.EndsWith("/"u8) ? path + "/" : path)).Response;
 
-    private bool IsSuspect(in PlannedRequest request, string collection) =>
-        _store.MayHaveUncertain(request.Service, collection) || HasOtherPaths(request, collection);
-
-    private bool HasOtherPaths(in PlannedRequest request, string collection) => _store.Hints.HasEarlier(request.Service, collection)
-        || (HasNameForId(request)
-            && (request.Match.Resource!.HasLooseIds || _store.IsCollection(request.Service, Encoding.UTF8.GetBytes(collection))));
-
-    private static bool HasNameForId(in PlannedRequest request) =>
-        request.Match is { Kind: PathKind.Item or PathKind.Action } match
-        && match.Resource is { IdChosenBy: IdChooser.Service, IsVerbatim: false, Upload: null }
-        && IdShape.Of(Encoding.ASCII.GetString(match.Id)) == IdKind.Name;
-
-    // The shared replicant whose replica here has the key's id.
-    private ReplicantRecord? ReplicaWith(ReplicantKey local) =>
-        (_store.ByLocalId(local.Service, local.Collection, Encoding.UTF8.GetBytes(local.MetaId)) ?? _store.Find(local)) is { } record
-        && record.AddressAt(_site)?.Id == local.MetaId && parts.IsShared(record)
-            ? record
-            : null;
-
-    // A field may equal a replica's id by chance. While the path on record shows the replica, the two reads must be equal.
-    private bool IsReplica(ResourceProfile kind, ReplicantRecord record, BufferedResponse read, BufferedResponse? onRecord)
-    {
-        var identity = record.Identities.GetValueOrDefault(_site, "");
-        if (onRecord is { Status: 200 } && MayBeIt(onRecord)) return onRecord.Body.Span.SequenceEqual(read.Body.Span);
-        return onRecord is { Status: 200 or 404 } && MayBeIt(read);
-
-        bool MayBeIt(BufferedResponse item) =>
-            parts.Context.Digests.AreSame(identity, ResourceIdentity.Of(kind, item.Body.Span)) != false;
-    }
-
     private Problem NotFound(ReplicantRecord record, string? aboveItem, string? idField) => Refusal(
         record,
-        "its path at each site is not known",
+        NoPath,
         $"For new resources, put {ProfileAdvice.ItemLine(record.Key.Collection, aboveItem, idField)} into a profile of "
         + record.Key.Service);
 

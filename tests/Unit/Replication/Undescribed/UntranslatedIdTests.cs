@@ -1,0 +1,162 @@
+namespace Cheops.Tests.Unit.Replication.Undescribed;
+
+/// <summary>An id in a request names the same resource at each site, or the request is refused.</summary>
+[InSimulatedTime]
+public sealed class UntranslatedIdTests : TrackerSites
+{
+    public UntranslatedIdTests() => Two.Add("/users", "visitor");
+
+    [Theory]
+    [MemberData(nameof(OperatorsAndFleet))]
+    public async Task A_replicas_number_is_refused_with_the_lines_for_the_profile(string scope)
+    {
+        await CreateAnnAsync(scope);
+        var refused = await AskAsync("""POST /managers {"title":"manager","user_id":1}""", scope, 422);
+        AssertSays(
+            refused,
+            "\"collection\": \"/managers\"",
+            """ "references": {"user_id": {"resource": "users", "dependency": "reliance"}}""",
+            """ "users": {"collection": "/users"}""");
+        AssertTitles("ann", "ann visitor");
+    }
+
+    [Theory]
+    [InlineData("""POST /teams {"title":"t","userId":"1"}""", "userId")]
+    [InlineData("""POST /teams {"title":"t","user":1}""", "user")]
+    [InlineData("""POST /teams {"title":"t","team":{"lead_user_ids":[7,1]}}""", "team.lead_user_ids[]")]
+    [InlineData("""POST /teams {"title":"t","users":[{"id":1}]}""", "users[].id")]
+    [InlineData("""POST /teams {"title":"t","boss":META}""", "boss")]
+    [InlineData("""POST /teams?user_id=1 {"title":"t"}""", "user_id")]
+    [InlineData("""POST /users {"title":"t","parent_id":1}""", "parent_id")]
+    public async Task Each_usual_form_is_refused(string request, string field)
+    {
+        var metaId = await CreateAnnAsync(Both);
+        AssertSays(await AskAsync(request.Replace("META", metaId, StringComparison.Ordinal), Both, 422), $"'{field}'");
+    }
+
+    [Theory]
+    [InlineData("POST /teams title=t&user_id=1", "application/x-www-form-urlencoded")]
+    [InlineData("""PATCH /teams/1 [{"op":"add","path":"/user_ids/-","value":1}]""", "application/json-patch+json")]
+    public async Task Forms_and_patches_are_read_too(string request, string type)
+    {
+        await CreateAnnAsync(Both);
+        AssertSays(await AskAsync(request, Both, 422, type: type), "user_id");
+    }
+
+    [Fact]
+    public async Task A_large_body_is_read_to_its_end()
+    {
+        await CreateAnnAsync(Both);
+        await AskAsync($$"""POST /teams {"title":"t","text":"{{new string('x', 300_000)}}","user_id":1}""", Both, 422);
+    }
+
+    [Theory]
+    [InlineData("""{"title":"t","users":1}""")]
+    [InlineData("""{"title":"t","status_id":1,"count":1}""")]
+    [InlineData("""{"title":"t","user_id":7}""")]
+    public async Task A_number_that_points_to_no_replica_passes(string body)
+    {
+        await CreateAnnAsync(Both);
+        AssertQuiet(await AskAsync($"POST /teams {body}", Both, 201));
+    }
+
+    [Theory]
+    [MemberData(nameof(Operators))]
+    public async Task A_number_that_all_sites_have_passes(string scope)
+    {
+        One.Add("/users", "guest");
+        await CreateAnnAsync(scope);
+        AssertQuiet(await AskAsync("""POST /managers {"title":"manager","user_id":2}""", scope, 201));
+    }
+
+    [Fact]
+    public async Task A_write_at_one_site_passes_and_so_do_users_documents()
+    {
+        await CreateAnnAsync(Both);
+        await AskAsync("""POST /managers {"title":"manager","user_id":1}""", status: 201);
+        Service = "documents";
+        await CreateAnnAsync(Both);
+        await AskAsync("""POST /managers {"title":"manager","user_id":3}""", Both, 201);
+    }
+
+    [Fact]
+    public async Task A_UUID_that_another_site_does_not_have_is_refused_under_any_name_for_an_id()
+    {
+        var made = 0;
+        Set(tracker => tracker.NewId = () => $"00000000-0000-4000-8000-{++made:d12}");
+        var metaId = await CreateAnnAsync(Both);
+        await AskAsync($$"""POST /teams {"title":"t","assigneeId":"{{metaId}}"}""", Both, 422);
+        await AskAsync($$"""POST /teams {"title":"t","note":"{{metaId}}"}""", Both, 201);
+    }
+
+    [Theory]
+    [MemberData(nameof(Operators))]
+    public async Task A_described_field_is_translated_and_another_is_still_refused(string scope)
+    {
+        Service = "described";
+        var metaId = await CreateAnnAsync(scope);
+        await AskAsync($$"""POST /managers {"title":"manager","user_id":{{metaId}}}""", scope, 201);
+        Assert.Equal(2, Two["manager"]["user_id"]!.GetValue<int>());
+        AssertSays(await AskAsync($$"""POST /teams {"title":"t","user_id":{{metaId}}}""", scope, 422), "give teams \"references\"");
+    }
+
+    [Theory]
+    [MemberData(nameof(OperatorsAndFleet))]
+    public async Task The_advised_lines_for_paths_with_a_suffix_end_the_refusal(string scope)
+    {
+        NeedSuffixes();
+        await CreateAnnAsync(Both, "/users.json");
+        var refused = await AskAsync("""POST /managers.json {"title":"manager","user_id":1}""", Both, 422);
+        AssertSays(refused, """ "users": {"collection": "/users.json", "item": "/users/{id}.json"}""");
+        await AskAsync("DELETE /users/1.json");
+        AssertTitles("", "visitor");
+
+        Service = "suffixed";
+        var metaId = await CreateAnnAsync(scope, "/users.json");
+        await AskAsync($$"""POST /managers.json {"title":"manager","user_id":{{metaId}}}""", scope, 201);
+        Assert.Equal($"{Two["ann"]["id"]}", $"{Two["manager"]["user_id"]}");
+        AssertQuiet(await AskAsync($$"""PATCH /users/{{metaId}}.json {"title":"anna"}""", scope));
+        Assert.Equal(metaId, $"{Json(await AskAsync($"GET /users/{metaId}.json", site: "Site2"))["id"]}");
+        AssertTitles("anna manager", "anna manager visitor");
+        await AskAsync($"DELETE /managers/{One["manager"]["id"]}.json", scope);
+        await AskAsync($"DELETE /users/{One["anna"]["id"]}.json", scope);
+        AssertTitles("", "visitor");
+    }
+
+    [Theory]
+    [InlineData("plain")]
+    [InlineData("suffixed")]
+    public async Task With_a_suffix_a_replicant_is_listed_once_and_changed_by_its_meta_id(string service)
+    {
+        NeedSuffixes();
+        Service = service;
+        var metaId = await CreateAnnAsync(Both, "/users.json");
+        Assert.Equal(["ann", "visitor"], Json(await AskAsync("GET /users.json", Both)).AsArray().Select(static user => $"{user!["title"]}"));
+        AssertQuiet(await AskAsync($$"""PATCH /users/{{metaId}}.json {"title":"anna"}"""));
+        AssertTitles("anna", "anna visitor");
+    }
+
+    [Fact]
+    public async Task With_a_suffix_an_existing_resource_is_adopted()
+    {
+        NeedSuffixes();
+        Service = "suffixed";
+        One.Add("/users", "ann");
+        await AskAsync("""PATCH /users/1.json {"title":"anna"}""", Both);
+        AssertTitles("anna", "anna visitor");
+    }
+
+    [Fact]
+    public async Task With_a_suffix_an_action_reaches_no_stranger()
+    {
+        NeedSuffixes();
+        await CreateAnnAsync(Both, "/users.json");
+        await AskAsync("""POST /users/1/badges.json {"title":"badge"}""", Both, 409);
+        AssertTitles("ann", "ann visitor");
+    }
+
+    private void NeedSuffixes() => Set(tracker => tracker.Suffix = ".json");
+
+    private async Task<string> CreateAnnAsync(string scope, string collection = "/users") =>
+        $"{Json(await AskAsync($$"""POST {{collection}} {"title":"ann"}""", scope, 201))["id"]}";
+}
