@@ -76,8 +76,7 @@ internal sealed class OperationCommands(
         if (how == Resolve.Skip && step == SiteStep.Pending && await waits.GiveUpAsync(group.Id, operation, site) is { } run)
             return Show(group, operation, request, gaveUp: run);
 
-        if (how == Resolve.Retry && RetryAllCommand.WhyNoCredential(context, hasCredential, operation, site) is { } useless)
-            return NothingToResolve(useless);
+        if (how == Resolve.Retry && WhyNoRetry(operation, site) is { } useless) return NothingToResolve(useless);
 
         if (step is not (SiteStep.Failed or SiteStep.InDoubt))
         {
@@ -103,6 +102,11 @@ internal sealed class OperationCommands(
 
         return ShowResolved(group, group.Find(id) ?? operation, how, request);
     }
+
+    private string? WhyNoRetry(OperationView operation, string site) => ResponseRemarks.BlamesDecider(operation.ResultAt(site))
+        ? $"{site} has executed the operation, and would do so twice. It has failed at {operation.Decider}: "
+            + "send the request there with the scope 'here', and run 'cheops operations skip'"
+        : RetryAllCommand.WhyNoCredential(context, hasCredential, operation, site);
 
     // A later change may have come first in the log.
     private ApiAnswer ShowResolved(ISiteGroup group, OperationView operation, Resolve how, ApiRequest request)

@@ -448,6 +448,7 @@ internal sealed class AttemptRunner(
     private async ValueTask<ExecutionOutcome> DoneAsync(Attempt attempt, BufferedResponse response)
     {
         await identity.RenewAsync(attempt);
-        return await outcomes.DoneAsync(attempt.Job, response.Status < 400 ? response : null);
+        var said = response.Status < 400 ? response : null;
+        return conflicts.SpareIfHeld(attempt, await outcomes.DoneAsync(attempt.Job, said) with { Said = said });
     }
 }

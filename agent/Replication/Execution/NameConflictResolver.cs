@@ -65,12 +65,21 @@ internal sealed class NameConflictResolver(
     }
 
     /// <summary>The outcome of a create whose resource this site had before. A client's create warns of that.</summary>
-    public ExecutionOutcome Adopted(ExecutionJob job, ExecutionOutcome done)
+    public ExecutionOutcome Adopted(ExecutionJob job, ExecutionOutcome done, string doubt = "")
     {
         if (job.View.Makes != job.View.Id) return done with { IsAdopted = true };
         var mayHoldData = job.Operation.ResourceProfile?.Copy.MayHoldData != false;
         var identity = mayHoldData ? Adoptions.Marked(done.Result.Identity) : done.Result.Identity;
-        return Remarked(job, done, identity, Adoptions.Describe(job.View.Key, context.Site, mayHoldData));
+        return Remarked(job, done, identity, doubt + Adoptions.Describe(job.View.Key, context.Site, mayHoldData));
+    }
+
+    /// <summary>The outcome of an accepted request, as an adoption if it is a POST whose resource this site had before.</summary>
+    public ExecutionOutcome SpareIfHeld(Attempt attempt, ExecutionOutcome done)
+    {
+        var (job, had) = (attempt.Job, HeldNames.HadBefore(attempt, done));
+        if (had == false) return done;
+        if (done.MetaId.Length > 0) job = job with { View = job.View with { Key = job.View.Key with { MetaId = done.MetaId } } };
+        return Adopted(job, done, had == true ? "" : "its name could not be read before the create, so the agent assumes that ");
     }
 
     private async Task<ExecutionOutcome> TakeAsync(ExecutionJob job, BufferedResponse existing, bool isEqual)

@@ -28,6 +28,7 @@ internal sealed class OperationExecutor
     private readonly LocalInstance _instance;
     private readonly CreatedIdentity _created;
     private readonly MissedReplica _missed;
+    private readonly ResponseComparison _responses;
     private readonly Journal _journal;
 
     public OperationExecutor(
@@ -50,6 +51,8 @@ internal sealed class OperationExecutor
         _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, puts, outcomes, journal);
         _created = new CreatedIdentity(context, instance.Tenants, replicas);
         _missed = new MissedReplica(context.Site, instance.Tenants);
+        _responses = new ResponseComparison(context);
+        var held = new HeldNames(context, instance, requests, replicas, creates);
         var sender = new OperationSender(instance, requests, replicas, journal);
         Attempts = new AttemptRunner(
             context,
@@ -61,7 +64,7 @@ internal sealed class OperationExecutor
             creates,
             outcomes,
             new ReplicaIdentityCheck(
-                context, requests, replicas, creates, journal, instance.Tenants, instance.FreeNames, others, isNoStranger),
+                context, requests, replicas, creates, journal, instance.Tenants, instance.FreeNames, held, others, isNoStranger),
             new NameConflictResolver(context, sender, requests, replicas, outcomes, instance.ChangeRight),
             new ReadinessWait(context, replicas, instance.Ids, journal),
             new ReplicaRepairer(context, instance, requests, variants),
@@ -171,6 +174,7 @@ internal sealed class OperationExecutor
         using var traced = _instance.Client.Spans?.Begin(job.Operation, job.Decides);
         var attempt = new Attempt(job, execution, retry, _context.Closing);
         var result = TransientRefusals.Upheld(_context.Site, _journal, attempt, await RunOrDeclineAsync(attempt));
+        result = result with { Outcome = _responses.Judge(job, result.Outcome) };
         if (result.Outcome is { Kind: var kind }) traced?.Conclude(WordFor(kind), kind is not (OutcomeKind.Done or OutcomeKind.Absent));
         var operation = job.Operation;
 

@@ -71,6 +71,7 @@ internal sealed class ReplicaIdentityCheck(
     Journal journal,
     TenantLook tenants,
     FreeNames free,
+    HeldNames held,
     OtherReplicants? others,
     Func<DecodedOperation, ReplicantRecord, Task<bool>>? isNoStranger)
 {
@@ -116,7 +117,8 @@ internal sealed class ReplicaIdentityCheck(
 
         var wasFree = operation.Method == "POST" && free.Take(job.View.Key);
         var mayOverwrite = MayReplace(job) && (hasReplica ? job.Replicant!.IsTerminating : isOthers);
-        return !wasFree && mayOverwrite ? await CheckNameIsFreeAsync(attempt) : IdentityCheckResult.Here;
+        if (wasFree || (hasReplica && !mayOverwrite)) return IdentityCheckResult.Here;
+        return mayOverwrite ? await CheckNameIsFreeAsync(attempt) : await held.CheckAsync(attempt);
     }
 
     // Some services replace by a POST too, and no preflight reaches a site that is down. Replacing an earlier replica is meant.

@@ -44,6 +44,7 @@ internal static class OperationHeaders
     private const string Follows = "Cheops-Follows";
     private const string Scope = "Cheops-Scope";
     private const string Effect = "Cheops-Effect";
+    private const string Failed = "Cheops-Failed";
     private const string Fields = "Cheops-Fields";
     private const string Automatic = "Cheops-Automatic";
     private const string Revision = "Cheops-Revision";
@@ -224,6 +225,16 @@ internal static class OperationHeaders
         && (recorded with { Body = default }).ExceededLimit() is null
             ? recorded
             : request;
+
+    /// <summary>Records with a request what its origin's result says to other sites, for a protocol that has no outcomes.</summary>
+    public static T WithFailureOf<T>(this T request, ServiceResult result) where T : Operation =>
+        ResponseRemarks.HasOwnFailure(result) && request.WithHeader(Failed, request.Id.ToString()) is var recorded
+        && (recorded with { Body = default }).ExceededLimit() is null
+            ? recorded
+            : request;
+
+    /// <summary>Whether <see cref="WithFailureOf"/> has recorded that the origin's response reports a failure.</summary>
+    public static bool HasFailedAtOrigin(this Operation request) => request.Header(Failed) == request.Id.ToString();
 
     /// <summary>Records that the replica was gone after a request that is no DELETE.</summary>
     public static T AsVanishing<T>(this T request) where T : Operation =>

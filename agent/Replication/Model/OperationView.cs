@@ -165,7 +165,7 @@ public sealed record OperationView
 
     /// <summary>The value of the header <c>Cheops-Replicas</c>: <c>Site1=applied; Site2=pending</c>.</summary>
     public string Describe() =>
-        string.Join("; ", Sites.Select((site, at) => $"{site}={(IsGivenUp ? NameAt(site) : WordFor(Steps[at], Results[at]))}"));
+        string.Join("; ", Sites.Select((site, at) => $"{site}={(IsGivenUp ? NameAt(site) : WordFor(site, Steps[at], Results[at]))}"));
 
     /// <summary>The public word for the state at a site.</summary>
     public string NameAt(string site) => IsUnverifiedAt(site) ? "unverified" : NameOf(StepAt(site));
@@ -181,9 +181,11 @@ public sealed record OperationView
         _ => "pending",
     };
 
-    private string WordFor(SiteStep step, ServiceResult? result) =>
+    private string WordFor(string site, SiteStep step, ServiceResult? result) =>
         Decision is Proto.Operations.Decision.Moved ? "moved"
         : step == SiteStep.Applied && EffectRemarks.IsDifference(result) ? "differs"
+        : step == SiteStep.Failed && ResponseRemarks.BlamesDecider(result) ? "differs"
+        : site == Decider && Results.Any(ResponseRemarks.BlamesDecider) ? NameOf(SiteStep.Failed)
         : IsRefused && step is not (SiteStep.Pending or SiteStep.InDoubt or SiteStep.Applied) ? "refused"
         : NameOf(step);
 }

@@ -133,7 +133,7 @@ internal sealed class WriteResponder(
     private ValueTask RespondDecidedAsync(WriteContext write, WriteOutcome.Decided decided)
     {
         var (exchange, submission) = (write.Request.Exchange, decided.Submission);
-        var operation = (submission.Group.Find(submission.Operation.Id) ?? submission.Operation).AsReported();
+        var operation = LatestOf(submission).AsReported();
         var shown = decided.Copy?.AsReported() ?? operation;
         exchange.ResponseEdits.Added.Add("Cheops-Operation"u8, operation.Id.ToString());
         exchange.ForAdmitted
@@ -158,6 +158,16 @@ internal sealed class WriteResponder(
         return ProblemOf(operation, hasResponse: submission.Response is not null) is { } problem
             ? RejectAsync(write, problem)
             : RelayAsync(write, decided.Policy.Present(submission.Response!.AsSent ?? submission.Response, submission), operation.Key);
+    }
+
+    // A protocol need not record what this site has remarked on its own result.
+    private OperationView LatestOf(Submission submission)
+    {
+        var (latest, own) = (submission.Group.Find(submission.Operation.Id) ?? submission.Operation, submission.Operation.ResultAt(_site));
+        return own is { Excerpt.Length: > 0 } && latest.StepAt(_site) == SiteStep.Applied
+            && latest.ResultAt(_site) is null or { Excerpt: "" }
+                ? latest.With(_site, SiteStep.Applied, own)
+                : latest;
     }
 
     private ValueTask RelayAsync(WriteContext write, BufferedResponse response, ReplicantKey key)

@@ -42,6 +42,9 @@ internal sealed record ExecutionOutcome(OutcomeKind Kind, ServiceResult Result, 
     /// <summary>What a create or a change has done to the replica; null when that was not observed.</summary>
     public ObservedWrite? Observed { get; init; }
 
+    /// <summary>The service's own successful response; null where a read or the journal has stood in for it.</summary>
+    public BufferedResponse? Said { get; init; }
+
     /// <summary>The outcome as a deciding site's decision; null when it is in doubt.</summary>
     public Decision? Decision => Kind switch
     {

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -41,6 +42,9 @@ internal sealed class RetryState(long startedAt, bool mayBeExecuted)
 
     /// <summary>Whether a create has found an equal resource that this site had before.</summary>
     public bool HasFoundOwn { get; set; }
+
+    /// <summary>The paths at which the site had a resource before a POST; with false, those that could not be read.</summary>
+    public ImmutableDictionary<string, bool> Held { get; set; } = ImmutableDictionary<string, bool>.Empty;
 
     /// <summary>Whether the service has refused the request without the client's <c>If-Match</c> or <c>If-None-Match</c>.</summary>
     public bool IsTagDemanded { get; set; }

@@ -26,7 +26,7 @@ internal static class ReportedFailures
     public static ServiceReply Judge(ExecutionJob job, ServiceReply reply)
     {
         if (job.Decides || job.Operation.Kind != OperationKind.Update || reply.Response is not { Status: < 300 } response) return reply;
-        if (!job.Operation.Profile.HasAbout) return reply;
+        if (!job.Operation.Profile.HasAbout || ResponseRemarks.HasOwnFailure(job.View.ResultAt(job.View.Decider))) return reply;
         var (here, decided) = (In(job.Operation, response), job.View.ResultAt(job.View.Decider)?.Excerpt ?? "");
         if (here == decided) return reply;
         var reason = $"{(here.Length > 0 ? here : "no part failed")}, unlike at {job.View.Decider}";

@@ -142,7 +142,8 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var kind = request.Kind == OperationKind.Delete ? ChangeKind.Deletion
             : effect is { IsAction: true } ? ChangeKind.Action
             : ChangeKind.Values;
-        var recorded = form.Request.WithEffect(request.Kind == form.Request.Kind ? outcome.Result.Effect : null);
+        var recorded = form.Request.WithFailureOf(outcome.Result)
+            .WithEffect(request.Kind == form.Request.Kind ? outcome.Result.Effect : null);
         if (isGone && kind != ChangeKind.Deletion) recorded = recorded.AsVanishing();
         return effect is null && kind != ChangeKind.Deletion ? null : parts.ChangeOf(kind, recorded) with
         {
@@ -227,7 +228,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             created = read.Document ?? (read.IsTransient || read.IsGone ? form.Sent : null);
         }
 
-        var create = parts.ChangeOf(ChangeKind.Create, request.WithEffect(outcome.Result.Effect)) with
+        var create = parts.ChangeOf(ChangeKind.Create, request.WithFailureOf(outcome.Result).WithEffect(outcome.Result.Effect)) with
         {
             Values = [.. RequestEffect.OfCreate(form, created)],
             Manager = form.Manager,

@@ -204,6 +204,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         // After a crash the earlier changes must not be written again, over what the action has done.
         await _store.SyncAsync();
         var outcome = await attempt.SendAsync(request);
+        if (ResponseRemarks.IsAny(outcome?.Result)) return attempt.End(outcome);
         if (outcome is { Kind: OutcomeKind.Refused or OutcomeKind.NotExecuted } && change.Replicant is null && !request.IsRepair())
         {
             return attempt.Replica is { Replicant.IsTerminating: true }

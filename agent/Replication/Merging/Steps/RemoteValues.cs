@@ -92,6 +92,7 @@ internal sealed class RemoteValues(StepParts parts)
             if (isOpaque && isSent && !attempt.IsInStep)
                 return attempt.End(outcome, edit => RepeatNewer(Merged(attempt, edit), change, hasOtherForm ? "" : change.Values[0].Path));
             if (outcome is null or { Kind: OutcomeKind.Absent } || isOpaque || (isSent && attempt.IsInStep)) return attempt.End(outcome);
+            if (ResponseRemarks.IsAny(outcome.Result)) return attempt.End(outcome);
 
             retry.MayBeExecuted = true;
             if (isWhole && outcome.Response is { } refusal && !isSent)

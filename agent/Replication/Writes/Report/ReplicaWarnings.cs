@@ -87,6 +87,7 @@ internal static class ReplicaWarnings
             _ when operation.IsGivenUp => null,
             SiteStep.Applied when operation.IsRefused =>
                 "executed there, but refused elsewhere. Run 'cheops replicants check' to compare the replicas",
+            SiteStep.Applied when result is { Excerpt: ResponseRemarks.OwnFailure } => null,
             SiteStep.Applied when operation.Kind == OperationKind.Create && result is { Excerpt.Length: > 0 } => result.Excerpt,
             SiteStep.Applied when result is { Status: 404, Excerpt.Length: > 0 } || EffectRemarks.IsAny(result) => result!.Excerpt,
             SiteStep.Applied or SiteStep.Removed => null,
@@ -94,14 +95,17 @@ internal static class ReplicaWarnings
                 "the service failed, and may have executed a part of the change there alone. "
                 + "Run 'cheops replicants check' to compare the replicas",
             SiteStep.Skipped when operation.IsRefused => null,
-            SiteStep.Failed when result is { Status: > 0 and < 400 } =>
-                $"accepted there, but failed later: {ResponseText.MessageIn(result.Excerpt)}",
-            SiteStep.Failed => $"refused there{Quote(result)}",
+            SiteStep.Failed => WhyFailed(result),
             SiteStep.Skipped => $"skipped there{Quote(result)}",
             SiteStep.InDoubt => "in doubt: the change may or may not have been executed there. Run 'cheops operations' to resolve it",
             _ => operation.IsUndecidable ? null : WhyPending(site, facts),
         };
     }
+
+    private static string WhyFailed(ServiceResult? result) =>
+        ResponseRemarks.IsAny(result) ? result!.Excerpt
+        : result is { Status: > 0 and < 400 } ? $"accepted there, but failed later: {ResponseText.MessageIn(result.Excerpt)}"
+        : $"refused there{Quote(result)}";
 
     private static string? WhyPending(string name, ReplicaFacts facts)
     {

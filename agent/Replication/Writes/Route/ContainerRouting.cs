@@ -33,6 +33,8 @@ internal sealed class ContainerRouting(ReplicationContext context) : IWriteStep
         return context.Mesh.Sites.NearestFirst().OrderBy(static other => !other.IsUpAndWritable).FirstOrDefault(other =>
             other.State == SiteState.Up && record.LocalIds.ContainsKey(other.Name) && !record.OutlivesDeletionAt(other.Name)) is { } decider
             ? new WriteOutcome.Forward(decider.Name)
-            : ReplicationProblems.NoReplicaHere($"all sites with a replica of {record.Key.MetaId} are down. {reason}");
+            : ReplicationProblems.NoReplicaHere(record.LocalIds.Keys.All(record.OutlivesDeletionAt)
+                ? $"every site had its own {record.Key.MetaId}. {reason}"
+                : $"all sites with a replica of {record.Key.MetaId} are down. {reason}");
     }
 }
