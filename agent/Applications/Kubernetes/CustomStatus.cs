@@ -119,8 +119,8 @@ internal sealed class CustomStatus
             if (cells.All(cell => Essence(cell) == Essence(cells[0])) || cells.All(static cell => cell is null || IsAge(cell))) continue;
             Note($"column {at + 1}", cells);
 
-            // A condition holds only where it does at each site.
-            whole[at] = cells.All(static cell => cell?.ToString() is "True" or "False") ? "False" : null;
+            // A row does not say which of a condition's values is the good one.
+            whole[at] = cells.All(static cell => cell?.ToString() is "True" or "False" or "Unknown") ? "Unknown" : null;
         }
     }
 

@@ -60,7 +60,7 @@ public sealed class SitesStatusTests
         Assert.True(rules.HasProgress(Parse("['main','ready','5m']")!) && rules.HasProgress(Parse("['main','ready']")!));
         Assert.False(rules.HasProgress(Parse("['main','5m']")!));
         rules.LeaveOutDisputed(row, [new("Site1", Parse(Own)), new("Site2", Parse("['main','error','False',3,'59s']"))]);
-        Assert.Equal("""["main",null,"False",3,"5m2s"]""", row.ToJsonString());
+        Assert.Equal("""["main",null,"Unknown",3,"5m2s"]""", row.ToJsonString());
     }
 
     [Theory]
