@@ -42,6 +42,11 @@ internal sealed class Attempts : IDisposable
     // Indexes of alternatives: as they are tried, and those that were left.
     private readonly List<int> _order;
     private readonly List<int> _left = [];
+
+    // Of a change: the statuses with which locations have failed, and the locations that may have executed it all the same.
+    private readonly List<int> _statuses = [];
+    private readonly List<int> _doubted = [];
+    private readonly bool _isChange;
     private readonly string? _number;
     private readonly bool _isOfItem;
     private FirstStep _step = new(FirstAction.TryNext, 0, true);
@@ -51,9 +56,11 @@ internal sealed class Attempts : IDisposable
     private OwnedCall? _kept;
     private OwnedCall? _last;
 
+    /// <param name="isChange">Whether the request may change anything.</param>
     /// <param name="isDeferred">Whether a location is tried after the others.</param>
-    public Attempts(string site, Exchange exchange, FirstPlan plan, Func<Plan, bool> isDeferred)
+    public Attempts(string site, Exchange exchange, FirstPlan plan, bool isChange, Func<Plan, bool> isDeferred)
     {
+        _isChange = isChange;
         (_site, _head, _alternatives, IsComposed) = (site, exchange.Request, plan.Alternatives, Composition.IsComposed(plan));
         _decision = new FirstDecision(_head.IsIdempotent, _alternatives.Length);
         (_number, _isOfItem) = RequestPlanner.IsRead(_head) ? default : SiteNumberIn(exchange);
@@ -100,6 +107,7 @@ internal sealed class Attempts : IDisposable
 
         var index = Index;
         NoteLeft(last);
+        if (_isChange) NoteFailure(outcome);
         _step = _decision.Next(outcome);
         if (_kept is not null && Supersedes(outcome, _kept.Call.Outcome, isEarlier: index < _keptIndex)) Drop(ref _kept);
         if (_step.Action != FirstAction.TryNext) return Conclude(last);
@@ -148,6 +156,12 @@ internal sealed class Attempts : IDisposable
         _decision.Add(_left.Count);
     }
 
+    private void NoteFailure(AttemptOutcome outcome)
+    {
+        if (outcome.Status >= 400 && !_statuses.Contains(outcome.Status)) _statuses.Add(outcome.Status);
+        if (outcome is { Kind: AttemptKind.Lost } or { Status: >= 500 }) _doubted.Add(Index);
+    }
+
     private void NoteReason(Call call)
     {
         if (call.Problem is { Detail.Length: > 0 } problem && _reasons.Length < ReasonsMax)
@@ -179,16 +193,23 @@ internal sealed class Attempts : IDisposable
             return new(last.Outcome.Kind == AttemptKind.Lost ? Take(ref _last) : null, problem);
         }
 
-        return new(OutranksKept(last) ? Take(ref _last) : Take(ref _kept), problem);
+        return OutranksKept(last) ? new(Take(ref _last), problem) : new(Take(ref _kept), problem, DoubtWarning());
     }
 
-    // A user who asked for several sites is to see in their own tool that they got something else.
+    // One location's refusal would tell the client that nothing was changed.
+    private string? DoubtWarning() => _doubted.Except([_keptIndex]).Select(index => _alternatives[index]).ToArray() is [_, ..] others
+        ? WarningHeader.Of(_site, $"the request went on to {PlanShape.First(others)}, which may have executed it")
+        : null;
+
+    // A user is to see in their own tool that they got something else than several sites, or that a change went past a site that is up.
     private string? SubstituteWarning(AttemptOutcome last)
     {
-        if (!(IsComposed || _mayBeAnother) || _step.Index <= 0 || last is not { Kind: AttemptKind.Answered, Status: < 400 }) return null;
+        var isOfNote = IsComposed || _mayBeAnother || _statuses.Count + _doubted.Count > 0;
+        if (!isOfNote || _step.Index <= 0 || last is not { Kind: AttemptKind.Answered, Status: < 400 }) return null;
+        var statuses = _statuses.Count > 0 ? $" ({string.Join(", ", _statuses)})" : "";
         var failed = PlanShape.First(_order.Take(_step.Index).Except([Index]).Select(index => _alternatives[index]));
         var another = _mayBeAnother ? $", where {_number} may be another resource" : "";
-        return WarningHeader.Of(_site, $"the request failed at {failed}, so it was executed at {Next}{another}");
+        return WarningHeader.Of(_site, $"the request failed at {failed}{statuses}, so it was executed at {Next}{another}");
     }
 
     private bool OutranksKept(Call last) => last is { HasAnswer: true, Outcome.Kind: AttemptKind.Answered }

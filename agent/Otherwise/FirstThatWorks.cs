@@ -29,8 +29,9 @@ internal sealed class FirstThatWorks(
         // Only these go on after a 5xx in any case, and leave nothing behind.
         var mayDefer = exchange.Request.IsIdempotent && RequestPlanner.IsRead(exchange.Request) && !Composition.IsComposed(plan);
         var (service, errors) = (request.Service, siteClient.Errors);
+        var isChange = !RequestPlanner.IsRead(exchange, request.Profile) && !RequestPlanner.IsTrialOfChange(exchange, request.Profile);
         var attempts = new Attempts(
-            site, exchange, (FirstPlan)plan, one => mayDefer && errors.Defers(service, ((SitePlan)one).Site, exchange.Target));
+            site, exchange, (FirstPlan)plan, isChange, one => mayDefer && errors.Defers(service, ((SitePlan)one).Site, exchange.Target));
         using (attempts)
         {
             while (conclusion is null)
