@@ -87,6 +87,9 @@ internal sealed class Call : IForClient, ITimed
     /// <summary>Whether this agent has passed the place over, or has stopped waiting for it. The place might still respond.</summary>
     public bool WasLeft { get; private set; }
 
+    /// <summary>Whether it goes to another site, whose 403 may mean that its service does not know the credential.</summary>
+    public bool MayForbidStranger { get; private set; }
+
     /// <summary>What the request's head becomes for this place.</summary>
     public HeadEdits Edits { get; } = new();
 
@@ -118,6 +121,7 @@ internal sealed class Call : IForClient, ITimed
     /// <param name="asFrontProxy">Which kind of the pool's connections it is.</param>
     public void Begin(in PlannedRequest request, Rewriting? rewriting, UpstreamPool? pool, bool asFrontProxy)
     {
+        MayForbidStranger = pool is null && request.User is null && UserProblems.MayForbidStrangers(request.Profile);
         (_exchange, _question, _rewriting, _pool, _asFrontProxy) = (request.Exchange, request.Question, rewriting, pool, asFrontProxy);
         (Outcome, Problem, HasAnswer, _isLate, _bodyRefusal) = (default, null, false, false, HttpRefusal.None);
         Version = null;

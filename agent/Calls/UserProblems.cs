@@ -1,4 +1,5 @@
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
 using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Calls;
@@ -10,8 +11,14 @@ internal static class UserProblems
 
     /// <summary>Says that a site's service does not know a credential, and names the setting.</summary>
     public static string UnknownAt(string site, int status) =>
-        $"{site} does not accept the user's credential (its service responded with {status}). "
-        + $"If tokens or passwords differ between sites, {site} needs a line for the user in {StandIn.Variable}";
+        $"{site} does not accept the user's credential (its service responded with {status}). {Advice(site)}";
+
+    /// <summary>The same for a 403 that may also be a denial to a known user.</summary>
+    public static string PerhapsUnknownAt(string site) =>
+        $"{site} does not accept the user's credential, or denies the right (its service responded with 403). {Advice(site)}";
+
+    /// <summary>Whether a service's 403 may mean that it does not know a credential. Kubernetes and OpenStack say that by 401.</summary>
+    public static bool MayForbidStrangers(ServiceProfile profile) => profile.Identity == IdentityRule.PassCredential;
 
     /// <summary>Another site does not act for the user. It is no 401, after which a client would sign in again in vain.</summary>
     public static Problem NotTaken(string detail) => new()
@@ -23,4 +30,7 @@ internal static class UserProblems
         Stage = Stage.Forward,
         RetrySafe = true,
     };
+
+    private static string Advice(string site) =>
+        $"If tokens or passwords differ between sites, {site} needs a line for the user in {StandIn.Variable}";
 }

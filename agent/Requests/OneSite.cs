@@ -27,6 +27,8 @@ internal sealed class OneSite(SiteClient siteClient, TokenUsers tokens) : IColla
     {
         var call = await trying;
         if (ofOther is not null && call.Outcome.Status == 401) call = await ExplainAsync(call, ofOther, profile, isKnown, at);
+        else if (ofOther is not null && call is { Outcome.Status: 403, MayForbidStranger: true })
+            WarnOfCredential(ofOther, UserProblems.PerhapsUnknownAt(at));
         await call.AnswerClientAsync();
     }
 
@@ -35,15 +37,18 @@ internal sealed class OneSite(SiteClient siteClient, TokenUsers tokens) : IColla
     {
         using var refusal = new OwnedCall(call);
         var isUser = isKnown || await IsAcceptedHereAsync(exchange, profile);
-        if (!isUser) WarnOfCredential(exchange, at);
+        if (!isUser) WarnOfCredential(exchange, UserProblems.UnknownAt(at, 401));
         return isUser ? new Call(exchange, RequestProblems.UserNotTaken(at, isKnown)) : refusal.Take();
     }
 
-    private void WarnOfCredential(Exchange exchange, string at)
+    private void WarnOfCredential(Exchange exchange, string warning)
     {
-        if (HeaderLines.Names(BufferedResponse.HeadersOf(exchange.Request, removed: 0).Span).Any(CredentialNames.Has))
-            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(siteClient.Site, UserProblems.UnknownAt(at, 401)));
+        if (HeaderLines.Names(BufferedResponse.HeadersOf(exchange.Request, removed: 0).Span).Any(MayBeCredential))
+            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(siteClient.Site, warning));
     }
+
+    private static bool MayBeCredential(string header) => CredentialNames.Has(header)
+        || header.Contains("session", StringComparison.OrdinalIgnoreCase) || header.Contains("auth", StringComparison.OrdinalIgnoreCase);
 
     private Task<bool> IsAcceptedHereAsync(Exchange exchange, ServiceProfile profile) =>
         exchange.Naming is { IsCompletedSuccessfully: true, Result.User: not null }

@@ -9,4 +9,7 @@ internal sealed record PreflightRefusal(string Site, int Status, string Message,
 {
     /// <summary>Whether the resource that has the name has another id, so that it can never become the replica.</summary>
     public bool HasAnotherId { get; init; }
+
+    /// <summary>Whether a 401 stands for a 403 that may also be a denial to a known user.</summary>
+    public bool MayBeDenial { get; init; }
 }

@@ -7,7 +7,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Model;
 
 /// <summary>
-/// Tells an operation's origin that this site does not know its user, and keeps what other sites tell. No log records that, since the
+/// Tells an operation's origin that this site may not know its user, and keeps what other sites tell. No log records that, since the
 /// operation only waits, and its client would hear that it is under way.
 /// </summary>
 /// <remarks>

@@ -93,6 +93,9 @@ internal readonly record struct ServiceReply(ReplyKind Kind, BufferedResponse? R
     /// <summary>Whether the response is a 401 that the agent has made in the service's place, for the reason in the detail.</summary>
     public bool IsOfAgent { get; init; }
 
+    /// <summary>Whether the response is a 403 to another site's user, and nothing shows that the service knows that user.</summary>
+    public bool MayBeOfStranger { get; init; }
+
     /// <summary>Whether the service has responded with more than a document may have. Another read would end the same way.</summary>
     public bool IsTooLarge { get; init; }
 }

@@ -131,20 +131,26 @@ internal sealed class InstanceClient(
             return reply with { Detail = $"the credential for {who} in {StandIn.Variable} at {context.Site} is refused" };
         if (IsSealedForFormerKey(operation))
             return UnknownUser($"{context.Site} has a new sealing key, which cannot open credentials that were sealed before");
-        var isStranger = refusal.Status == 403 && await IsStrangerAsync(operation, user, cancellation);
-        return isStranger ? UnknownUser(UserProblems.UnknownAt(context.Site, 403)) : reply;
+        if (refusal.Status != 403 || operation.Origin == context.Site) return reply;
+        return await IsStrangerAsync(operation, user, cancellation) switch
+        {
+            true => UnknownUser(UserProblems.UnknownAt(context.Site, 403)),
+            false => reply,
+            null => reply with { MayBeOfStranger = UserProblems.MayForbidStrangers(operation.Profile) },
+        };
     }
 
     private bool IsSealedForFormerKey(Operation operation) => !operation.IsNamed()
         && operation.Credentials.Any(one => one.Site == context.Site && seal.Open(one.Sealed, operation.Id).IsEmpty);
 
     // Some services refuse a token that they do not know as they refuse a lack of rights. They then refuse their whoami too.
-    private async Task<bool> IsStrangerAsync(DecodedOperation operation, Caller user, CancellationToken cancellation)
+    // Null where that is not asked.
+    private async Task<bool?> IsStrangerAsync(DecodedOperation operation, Caller user, CancellationToken cancellation)
     {
-        if (operation.Profile.Whoami is not { } whoami || operation.Origin == context.Site || operation.Credentials.IsEmpty) return false;
+        if (operation.Profile.Whoami is not { } whoami || operation.Credentials.IsEmpty) return null;
 
         // These profiles had no whoami in earlier releases. Without stand-ins, a refusal goes on failing the change instead of holding it.
-        if (whoami.NeedsOwnFile && !context.Mesh.Policy.StandIns.ContainsKey(operation.Replicant.Service)) return false;
+        if (whoami.NeedsOwnFile && !context.Mesh.Policy.StandIns.ContainsKey(operation.Replicant.Service)) return null;
         var request = InstanceRequest.For(operation, user, "GET", whoami.Target, "Accept: application/json\r\n"u8);
         return (await service.SendAsync(request, cancellation)).Response is { Status: 401 or 403 };
     }
@@ -152,7 +158,9 @@ internal sealed class InstanceClient(
     // The operation's client may still wait at its origin.
     private ServiceReply Explain(DecodedOperation operation, ServiceReply first, ServiceReply last)
     {
-        if (last.Response is not { Status: 401 } || operation.IsSiteOperation || operation.User.Length > 0) return last;
+        if (operation.IsSiteOperation || operation.User.Length > 0) return last;
+        if (last.MayBeOfStranger) context.RefusedUsers.Tell(operation, UserProblems.PerhapsUnknownAt(context.Site));
+        if (last.Response is not { Status: 401 }) return last;
         context.RefusedUsers.Tell(operation, first.Detail.Length > 0 ? first.Detail : UserProblems.UnknownAt(context.Site, 401));
         return first.Detail.Length > 0 ? last with { Detail = $"{first.Detail}; {last.Detail}" } : last;
     }
