@@ -57,7 +57,7 @@ internal sealed class Preflight(
 
         // A 403 does not count from a site that has yet to execute what may grant the permission.
         var profile = context.ProfileOf(create.Replicant);
-        return refusals.FirstOrDefault(refusal => refusal is not null && (refusal.Status != 403
+        return refusals.FirstOrDefault(refusal => refusal is not null && (refusal is { Status: not 403, MayBeDenial: false }
             || groups.All.All(group => group.Open(open => IsLeftBeside(create, open, refusal.Site) && MayGrant(open.Key)).IsEmpty)));
 
         bool MayGrant(ReplicantKey key) => key.Service == create.Replicant.Service && (profile.Governs.IsEmpty || profile.IsGoverning(key));

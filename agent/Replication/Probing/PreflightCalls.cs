@@ -20,6 +20,7 @@ internal static class PreflightCalls
 
     // Stands for the status 401. Agents of the earlier releases take it for no refusal, since they would not look at their own service.
     private const int UnknownUser = 1;
+    private const int UnknownOrDenied = 2;
 
     public static readonly AgentEndpoint Endpoint = new("cheops.trials", Bounds.GroupEntrySizeMax);
 
@@ -47,7 +48,7 @@ internal static class PreflightCalls
     private static EntryWriter Write(EntryWriter writer, PreflightResponse response)
     {
         if (response.Refusal is not { } refusal) return writer.Small(0).Text("").Byte(0);
-        return writer.Small(refusal.Status == 401 ? UnknownUser : refusal.Status)
+        return writer.Small(refusal.MayBeDenial ? UnknownOrDenied : refusal.Status == 401 ? UnknownUser : refusal.Status)
             .Text(Excerpts.Of(Quotes.Shown(refusal.Message)))
             .Byte(refusal.HasAnotherId ? ExistsWithAnotherId : refusal.AlreadyExists ? Exists : (byte)0);
     }
@@ -55,13 +56,18 @@ internal static class PreflightCalls
     private static PreflightResponse Read(ref EntryReader reader)
     {
         var status = reader.Small();
-        if (status == UnknownUser) status = 401;
+        var mayBeDenial = status == UnknownOrDenied;
+        if (status is UnknownUser or UnknownOrDenied) status = 401;
         var message = reader.Text(Bounds.ResponseExcerptSizeMax);
         var exists = reader.Byte();
 
         // The message travels without marks, and is mostly the service's.
         return new(status is >= 400 and < 500
-            ? new PreflightRefusal("", status, Quotes.Of(message), exists != 0) { HasAnotherId = exists == ExistsWithAnotherId }
+            ? new PreflightRefusal("", status, Quotes.Of(message), exists != 0)
+            {
+                HasAnotherId = exists == ExistsWithAnotherId,
+                MayBeDenial = mayBeDenial,
+            }
             : null);
     }
 }
