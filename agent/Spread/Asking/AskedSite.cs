@@ -12,7 +12,7 @@ internal sealed class AskedSite : SiteObservation, IDisposable
     public AskedSite(string site, Call call, bool isLate = false)
         : base(site, call.Outcome)
     {
-        (_call, IsLate, Problem) = (new(call), isLate, call.Problem);
+        (_call, IsLate, Problem, MayForbidStranger) = (new(call), isLate, call.Problem, call.MayForbidStranger);
         ResponseStatus = call.HasAnswer ? call.Answer.Status : 0;
         if (call.HasAnswer && !isLate) Replicas = ReplicaStates.In(call.Answer);
     }

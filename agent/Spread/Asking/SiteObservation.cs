@@ -19,6 +19,9 @@ internal class SiteObservation(string site, AttemptOutcome outcome)
     /// <summary>Whether the response was not awaited any longer.</summary>
     public bool IsLate { get; init; }
 
+    /// <summary>Whether a 403 may mean that the site's service does not know the credential.</summary>
+    public bool MayForbidStranger { get; init; }
+
     /// <summary>The response's <c>Cheops-Replicas</c>.</summary>
     public ReplicaStates Replicas { get; init; } = ReplicaStates.None;
 

@@ -79,7 +79,8 @@ internal class SiteObservations(ImmutableArray<SiteObservation> all, ImmutableAr
         var why = site switch
         {
             { IsLate: true } => $"{name} did not respond within {Timeouts.ListHeadsMs / 1000} s",
-            { Status: 401 } => $"{name}'s service responded with 401 (if each site issues its own tokens, see {StandIn.Variable} there)",
+            { Status: 401 } or { Status: 403, MayForbidStranger: true } => string.Create(invariant,
+                $"{name}'s service responded with {site.Status} (if each site issues its own tokens, see {StandIn.Variable} there)"),
             { Status: > 0 } => string.Create(invariant, $"{name}'s service responded with {site.Status}"),
             { ResponseStatus: 403 } => WhyNotAllowed(name),
             { HasResponse: true } => string.Create(invariant, $"{name}'s service does not respond (status {site.ResponseStatus})"),
