@@ -132,7 +132,7 @@ internal sealed class FittedPatch
         var (kind, names) = (RequestBodies.AsReplaced(_kind), FieldPointer.Names(path));
         if (!kind.SiteSpecific.Any(field => field.Segments.Length > names.Length && field.Segments.Take(names.Length).SequenceEqual(names)))
             return;
-        if (SiteFields.Fit(kind, JsonTree.BytesOf(Result), JsonTree.BytesOf(_replica)) is not { } fitted) return;
+        if (SiteFields.Fit(kind, JsonTree.BytesOf(Result), JsonTree.BytesOf(_replica), ValueSource.Client) is not { } fitted) return;
         Steps[^1]!["value"] = JsonPatch.At(JsonTree.TryParse(fitted.Span), path)?.DeepClone();
         JsonPatch.TryApply(Result, Steps[^1]!.AsObject());
     }

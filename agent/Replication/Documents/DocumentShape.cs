@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
@@ -33,13 +34,18 @@ internal sealed class DocumentShape
 
     private readonly BodyChanges _ignored;
 
+    // The kind with only the site-specific fields in its lists' elements; null when it has none.
+    private readonly ResourceProfile? _ofLists;
+
     private DocumentShape(ResourceProfile kind)
     {
         Kind = kind;
         Parts = kind.Copy.Parts.RemoveAll(static part => part.Resource.Length > 0 || part.Add.IsEmpty || part.Remove.IsEmpty);
+        var own = kind.SiteSpecific.RemoveRange(kind.Choosable);
+        if (own.Any(SiteFields.IsInElements)) _ofLists = kind with { SiteSpecific = [.. own.Where(SiteFields.IsInElements)] };
         _ignored = new BodyChanges(
             [
-                .. kind.SiteSpecific.RemoveRange(kind.Choosable), .. kind.Sameness, .. kind.Fixed, .. kind.Rules.Fields.Identities,
+                .. own.RemoveAll(SiteFields.IsInElements), .. kind.Sameness, .. kind.Fixed, .. kind.Rules.Fields.Identities,
                 .. kind.Revision?.Fields ?? [], .. Parts.Where(static part => part.Read is null).Select(static part => part.Elements!),
             ],
             keep: kind.SiteSpecificExcept.AsSpan());
@@ -71,7 +77,7 @@ internal sealed class DocumentShape
     {
         try
         {
-            return json is JsonObject whole ? new(whole, new FieldSet(_ignored.Without(whole), Kind.Keys, FieldPathsLengthMax)) : null;
+            return json is JsonObject whole ? new(whole, new FieldSet(Merging(whole), Kind.Keys, FieldPathsLengthMax)) : null;
         }
         catch (InvalidOperationException)
         {
@@ -105,6 +111,15 @@ internal sealed class DocumentShape
     /// <summary>Whether a field is named like a version, in a kind of any traits.</summary>
     public static bool IsVersion(Field field) =>
         FieldOwnership.Of(FieldPointer.LastName(field.Path), default).IsAny(FieldOwner.RevisionName);
+
+    // The values that name elements merge, since a site that gets a merged list could not do without them.
+    private JsonObject Merging(JsonObject whole)
+    {
+        var rest = _ignored.Without(whole);
+        if (_ofLists is null) return rest;
+        var fitted = SiteFields.FitLists(_ofLists, JsonTree.BytesOf(rest), default, ValueSource.Replica);
+        return JsonTree.TryParse((fitted ?? default).Span) as JsonObject ?? rest;
+    }
 
     // Guesses are about a resource's own values, and so not about its parts, or the elements and the order of its lists.
     private FieldOwner OwnerOf(Field field, Predicate<string>? isOfController = null) =>

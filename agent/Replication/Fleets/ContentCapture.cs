@@ -205,11 +205,11 @@ internal sealed class ContentCapture(
             if ((pins = PinnedFields.Beyond(chosen, copy)).Count > 0) create = create.WithBody(JsonTree.BytesOf(chosen));
         }
 
-        if (write is not null && !kind.Traits.NamesAllSiteFields && original.Content.IsJson
+        if (write is not null && PinnedFields.MayBeUncompared(kind) && original.Content.IsJson
             && ResourceContent.Decode((before?.Repair.Body ?? default).Span) is { } former)
         {
             var views = new PinnedFields.Views(former.Item, original.Content.Item, Compared(former), Compared(original.Content));
-            PinnedFields.AddUncompared(pins, earlier, JsonTree.TryParse(write.Body.Span) as JsonObject, views);
+            PinnedFields.AddUncompared(pins, earlier, PinnedFields.PinnableIn(kind, write.Body.Span), views);
         }
 
         // What is put again byte for byte stays as it is.

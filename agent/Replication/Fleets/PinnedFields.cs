@@ -2,7 +2,9 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Watching;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Replication.Fleets;
 
@@ -34,6 +36,22 @@ internal static class PinnedFields
         }
 
         return beyond;
+    }
+
+    /// <summary>Whether a comparison may pass over what a user has written for all sites.</summary>
+    public static bool MayBeUncompared(ResourceProfile kind) => !kind.Traits.NamesAllSiteFields || ListsOf(kind).Any();
+
+    /// <summary>What may be pinned of a write's body. Where nothing is guessed, only lists with site-specific members.</summary>
+    public static JsonObject? PinnableIn(ResourceProfile kind, ReadOnlySpan<byte> body)
+    {
+        var (sent, lists) = (JsonTree.TryParse(body) as JsonObject, new JsonObject());
+        if (!kind.Traits.NamesAllSiteFields) return sent;
+        foreach (var field in ListsOf(kind))
+        {
+            if (JsonTree.At(sent, field.Segments) is JsonArray list) DocumentEditor.Put(lists, FieldPointer.Of(field), list.DeepClone());
+        }
+
+        return lists;
     }
 
     /// <summary>Adds the values that a write has changed past the comparison, and those of earlier writes that still hold.</summary>
@@ -81,6 +99,12 @@ internal static class PinnedFields
 
         return whole;
     }
+
+    private static IEnumerable<FieldPath> ListsOf(ResourceProfile kind) =>
+        from field in kind.SiteSpecific
+        where SiteFields.IsInElements(field) && !kind.Choosable.Contains(field)
+        let above = field.Segments[..field.Segments.IndexOf(FieldPath.Each)]
+        select new FieldPath(string.Join('.', above), above);
 
     private static bool Has(JsonObject? members, string name, JsonNode? value) =>
         members?.ContainsKey(name) == true && JsonNode.DeepEquals(members[name], value);

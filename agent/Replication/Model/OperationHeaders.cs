@@ -47,6 +47,7 @@ internal static class OperationHeaders
     private const string Fields = "Cheops-Fields";
     private const string Automatic = "Cheops-Automatic";
     private const string Revision = "Cheops-Revision";
+    private const string InLists = "Cheops-In-Lists";
 
     /// <summary>The status of an operation that was not executed, since a site has objected. Its origin tries once more.</summary>
     public const int Objected = 424;
@@ -95,6 +96,14 @@ internal static class OperationHeaders
 
     /// <summary>What <see cref="AtRevision"/> has recorded; empty for nothing.</summary>
     public static string RevisionOf(Operation operation) => Uri.UnescapeDataString(operation.Header(Revision));
+
+    /// <summary>Records the marks of the site-specific values in the lists of the origin's replica.</summary>
+    public static T WithListValues<T>(this T change, IEnumerable<string> marks) where T : Operation =>
+        change.WithHeader(InLists, $",{string.Join(',', marks.Order(StringComparer.Ordinal))}");
+
+    /// <summary>What <see cref="WithListValues"/> has recorded; null for nothing.</summary>
+    public static HashSet<string>? ListValues(this Operation change) =>
+        change.Header(InLists) is { Length: > 0 } marks ? [.. marks.Split(',', StringSplitOptions.RemoveEmptyEntries)] : null;
 
     /// <summary>Records that a site has executed a request already: as a part of a collection's deletion, or to have it judged.</summary>
     public static T DoneAt<T>(this T operation, string site) where T : Operation =>

@@ -112,6 +112,7 @@ internal static class CommonPhases
             steps.AdoptExisting,
             steps.CheckReplica,
             steps.RecordRevision,
+            steps.RecordListValues,
             steps.SpareOwnFields,
             steps.WarnOfContainersAbove,
             steps.NoOpWriteFilter,

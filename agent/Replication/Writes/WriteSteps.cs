@@ -125,6 +125,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RecordRevision RecordRevision => new(parts.Context, parts.Instance);
 
+    public RecordListValues RecordListValues => new(parts.Context, parts.Instance);
+
     public IWriteStep SpareOwnFields => parts.SpareOwnFields;
 
     public WarnOfContainersAbove WarnOfContainersAbove => new(Index);

@@ -51,13 +51,20 @@ public static class RequestBodies
     /// <summary>Whether a media type is that of a JSON Patch (RFC 6902).</summary>
     public static bool IsJsonPatch(string mediaType) => mediaType.Contains("json-patch", StringComparison.Ordinal);
 
-    /// <summary>A request's body for another site, without the site-specific fields.</summary>
-    public static ReadOnlyMemory<byte> WithoutSiteSpecific(ResourceProfile resource, string mediaType, ReadOnlyMemory<byte> body)
+    /// <summary>A request's body for another site, without the site-specific fields but those that its lists need.</summary>
+    public static ReadOnlyMemory<byte> WithoutSiteSpecific(ResourceProfile resource, string mediaType, ReadOnlyMemory<byte> body) =>
+        WithoutSiteSpecific(resource, mediaType, body, ValueSource.Client);
+
+    /// <inheritdoc cref="WithoutSiteSpecific(ResourceProfile, string, ReadOnlyMemory{byte})"/>
+    internal static ReadOnlyMemory<byte> WithoutSiteSpecific(
+        ResourceProfile resource, string mediaType, ReadOnlyMemory<byte> body, ValueSource source)
     {
         if (resource.SiteSpecific.IsEmpty || body.IsEmpty) return body;
         if (resource.Rules.BinaryFormatOf(body.Span) is { } format) return format.Fit(body.Span, default, SiteSpecificOf(resource)) ?? body;
         if (IsJsonPatch(mediaType)) return JsonPatch.Without(body.Span, resource.SiteSpecific) ?? body;
-        return SiteSpecificEdit(resource, mediaType) is { } edit ? JsonFields.Edit(body.Span, edit) : body;
+        if (SiteSpecificEdit(resource, mediaType) is not { } edit) return body;
+        var isNeeded = SiteFields.ValuesInLists(resource, body).Exists(source.Sends);
+        return isNeeded && SiteFields.FitLists(resource, body, default, source) is { } fitted ? fitted : JsonFields.Edit(body.Span, edit);
     }
 
     /// <summary>The edit that removes the site-specific fields from a streamed body; null when such a body stays unchanged.</summary>

@@ -27,7 +27,7 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
     {
         var (whole, patch) = comparison.Edit();
         if (HiddenItems.IsHidden(resource, whole)) return [HiddenItems.Hiding(path)];
-        var merged = RequestBodies.WithoutSiteSpecific(resource, "application/json", JsonTree.BytesOf(patch));
+        var merged = RequestBodies.WithoutSiteSpecific(resource, "application/json", JsonTree.BytesOf(patch), ValueSource.Replica);
 
         // A list is replaced as a whole, and its elements may have values of the other site.
         var fitted = SiteFields.Fit(RequestBodies.AsReplaced(resource), JsonTree.BytesOf(whole), JsonTree.BytesOf(own.Item));

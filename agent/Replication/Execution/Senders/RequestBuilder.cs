@@ -40,7 +40,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     public async Task<(InstanceRequest Request, IAsyncDisposable? Body)> BuildAsync(
         ExecutionJob job, Caller caller, ReadOnlyMemory<byte> replica, CancellationToken cancellation)
     {
-        if (!job.Decides) job = await LoadIfOwnedAsync(job, cancellation);
+        if (!job.Decides) job = await LoadIfEditedAsync(job, cancellation);
         var operation = job.Operation;
         var fitted = TargetOf(operation, job.Decides);
         var target = Encoding.ASCII.GetBytes(QueryCredentials.Restore(job.Revision?.InTarget(fitted) ?? fitted, caller.Query));
@@ -69,13 +69,18 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         var operation = job.Operation;
 
         // A PUT replaces everything, so the replica's own values take the place of the deciding site's.
+        var source = new ValueSource(IsClients: true, operation.ListValues());
         if (!replica.IsEmpty && operation.Method == "PUT" && operation.KindOfBody is { } resource
-            && SiteFields.Fit(RequestBodies.AsReplaced(resource), operation.Body, replica) is { } fitted)
+            && SiteFields.Fit(RequestBodies.AsReplaced(resource), operation.Body, replica, source) is { } fitted)
         {
             return ids.ToLocal(operation, fitted);
         }
 
-        var body = Desired(operation, withPreferences: !job.DropsPreferences);
+        // So does a list in a patch.
+        var body = source.Shown is not null && FollowerRules(operation, !job.DropsPreferences) is { } rules
+            && SiteFields.FitLists(rules, operation.Body, replica, source) is { } patch
+                ? ids.ToLocal(operation, patch)
+                : Desired(operation, withPreferences: !job.DropsPreferences);
         body = owners.Translate(operation, body, replica);
         return GeneratedValues.Put(job, body);
     }
@@ -94,7 +99,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     {
         var operation = create.Operation;
         var body = operation.ResourceProfile is { } resource
-            ? SiteFields.Fit(resource, operation.Body, existing) ?? operation.Body
+            ? SiteFields.Fit(resource, operation.Body, existing, ValueSource.Client) ?? operation.Body
             : operation.Body;
         var target = Encoding.ASCII.GetBytes(QueryCredentials.Add(create.ItemPathAt(context.Site), caller.Query));
         var request = new InstanceRequest(operation.Replicant.Service, "PUT", target, HeadersOf(operation, caller, decides: false));
@@ -105,7 +110,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     public static bool NeedsReplica(DecodedOperation operation) =>
         (operation is { Method: "PUT", Body.IsEmpty: false } && (operation.IsJson() || operation.BinaryFormat is not null)
             && operation.KindOfBody is { SiteSpecific.IsEmpty: false } or { Fixed.IsEmpty: false })
-        || OwnerTranslator.PatchesOwners(operation);
+        || OwnerTranslator.PatchesOwners(operation) || operation.ListValues() is not null;
 
     /// <summary>Whether the operation has preferred values, which a site may be unable to give.</summary>
     public bool HasPreferences(DecodedOperation operation) =>
@@ -180,7 +185,8 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
         return query < 0 ? $"{target}?{rule.Elsewhere}" : $"{target[..query]}?{rule.Elsewhere}&{target[(query + 1)..]}";
     }
 
-    private static ResourceProfile? FollowerRules(DecodedOperation operation, bool withPreferences) =>
+    /// <summary>The kind whose site-specific fields a following site does not get from an operation's body.</summary>
+    public static ResourceProfile? FollowerRules(DecodedOperation operation, bool withPreferences) =>
         operation.KindOfBody is not { } resource ? null
         : operation.Method == "PUT" ? resource
         : RequestBodies.AsChosen(resource, withPreferences);
@@ -188,11 +194,13 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     // ---- large bodies ----
 
     // A large object that may name owners is edited in memory like a small one: another site's owners would get it garbage-collected.
-    private async Task<ExecutionJob> LoadIfOwnedAsync(ExecutionJob job, CancellationToken cancellation)
+    // So is one whose lists may need their site-specific values.
+    private async Task<ExecutionJob> LoadIfEditedAsync(ExecutionJob job, CancellationToken cancellation)
     {
         var operation = job.Operation;
         if (operation.BodyHash.IsEmpty || operation.BodySize > Bounds.OwnedObjectSizeMax) return job;
-        if (operation.ResourceProfile?.Owners is null) return job;
+        var hasLists = operation.IsJson() && operation.ResourceProfile?.SiteSpecific.Any(SiteFields.IsInElements) == true;
+        if (operation.ResourceProfile?.Owners is null && !hasLists) return job;
         return job with { Operation = operation.WithBody(await LoadBodyAsync(job, cancellation)) };
     }
 

@@ -286,7 +286,7 @@ internal sealed class ReplicaCopier(
     // Owners stay, as in a client's create: each site puts in its own replicas of them, and leaves out the others.
     private static ReadOnlyMemory<byte> WithoutSiteSpecific(ResourceProfile resource, ReadOnlyMemory<byte> whole)
     {
-        var body = RequestBodies.WithoutSiteSpecific(resource, "application/json", whole);
+        var body = RequestBodies.WithoutSiteSpecific(resource, "application/json", whole, ValueSource.Replica);
         if (resource.Owners is not { } field || JsonTree.At(JsonTree.TryParse(whole.Span), field.Segments) is not { } owners
             || JsonTree.TryParse(body.Span) is not JsonObject root)
         {
