@@ -44,9 +44,11 @@ internal static class OperationHeaders
     private const string Follows = "Cheops-Follows";
     private const string Scope = "Cheops-Scope";
     private const string Effect = "Cheops-Effect";
+    private const string Failed = "Cheops-Failed";
     private const string Fields = "Cheops-Fields";
     private const string Automatic = "Cheops-Automatic";
     private const string Revision = "Cheops-Revision";
+    private const string InLists = "Cheops-In-Lists";
 
     /// <summary>The status of an operation that was not executed, since a site has objected. Its origin tries once more.</summary>
     public const int Objected = 424;
@@ -95,6 +97,14 @@ internal static class OperationHeaders
 
     /// <summary>What <see cref="AtRevision"/> has recorded; empty for nothing.</summary>
     public static string RevisionOf(Operation operation) => Uri.UnescapeDataString(operation.Header(Revision));
+
+    /// <summary>Records the marks of the site-specific values in the lists of the origin's replica.</summary>
+    public static T WithListValues<T>(this T change, IEnumerable<string> marks) where T : Operation =>
+        change.WithHeader(InLists, $",{string.Join(',', marks.Order(StringComparer.Ordinal))}");
+
+    /// <summary>What <see cref="WithListValues"/> has recorded; null for nothing.</summary>
+    public static HashSet<string>? ListValues(this Operation change) =>
+        change.Header(InLists) is { Length: > 0 } marks ? [.. marks.Split(',', StringSplitOptions.RemoveEmptyEntries)] : null;
 
     /// <summary>Records that a site has executed a request already: as a part of a collection's deletion, or to have it judged.</summary>
     public static T DoneAt<T>(this T operation, string site) where T : Operation =>
@@ -224,6 +234,16 @@ internal static class OperationHeaders
         && (recorded with { Body = default }).ExceededLimit() is null
             ? recorded
             : request;
+
+    /// <summary>Records with a request what its origin's result says to other sites, for a protocol that has no outcomes.</summary>
+    public static T WithFailureOf<T>(this T request, ServiceResult result) where T : Operation =>
+        ResponseRemarks.HasOwnFailure(result) && request.WithHeader(Failed, request.Id.ToString()) is var recorded
+        && (recorded with { Body = default }).ExceededLimit() is null
+            ? recorded
+            : request;
+
+    /// <summary>Whether <see cref="WithFailureOf"/> has recorded that the origin's response reports a failure.</summary>
+    public static bool HasFailedAtOrigin(this Operation request) => request.Header(Failed) == request.Id.ToString();
 
     /// <summary>Records that the replica was gone after a request that is no DELETE.</summary>
     public static T AsVanishing<T>(this T request) where T : Operation =>
