@@ -11,6 +11,9 @@ internal static class ResponseRemarks
     /// <summary>Ends the excerpt of a deciding site whose response reports a failure. Unlike its shape, that is in snapshots too.</summary>
     public const string OwnFailure = "its response reports a failure";
 
+    /// <summary>The excerpt of an applied step whose response has lists of other lengths. The request may have been a query.</summary>
+    public const string OtherResults = "its response lists other results, which the client does not get. Query each site by its own scope";
+
     // Agents of later versions must find these beginnings too.
     private const string Unlike = "the responses differ: ";
     private const string OfDecider = $"{Unlike}executed there, but ";

@@ -62,6 +62,10 @@ internal sealed record ResponseShape(ImmutableArray<ShapePlace> Places, bool IsP
                 && other.At(place.Path) is { } same && same.Has(Types) && !same.Has(place.Kinds & Types));
     }
 
+    /// <summary>Whether a list in one has more elements than in the other.</summary>
+    public bool HasOtherLengthsThan(ResponseShape other) => !IsPartial && !other.IsPartial && Places.Concat(other.Places)
+        .Any(place => place.Has(ValueKinds.Repeated) && At(place.Path)?.Count != other.At(place.Path)?.Count);
+
     public byte[] Encode()
     {
         var writer = new EntryWriter().Byte(Format).Byte(IsPartial ? (byte)1 : (byte)0).Byte((byte)Places.Length);

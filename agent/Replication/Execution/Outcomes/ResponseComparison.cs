@@ -31,13 +31,20 @@ internal sealed class ResponseComparison(ReplicationContext context)
         if (said.IsOutline) shape = shape with { IsPartial = true };
         if (!isUnread && shape.ReportsFailure && ReplicaShowsFailure(outcome)) return outcome;
         if (job.Decides) return outcome with { Result = Recorded(outcome.Result, shape, isUnread) };
-        if (FindDifference(job, said, shape, isUnread) is not { } remark) return outcome;
+        if (FindDifference(job, said, shape, isUnread) is not { } remark) return WithOtherResults(job, outcome, shape);
 
         // Earlier agents retry any other failure of a create by themselves. What was made all the same must get later changes.
         context.Events.Publish(new OperationFailed(job.View, remark));
         var result = job.Operation.Kind == OperationKind.Create ? outcome.Result with { Status = 409 } : outcome.Result;
         return new(OutcomeKind.Refused, result with { Excerpt = Excerpts.Of(remark), LocalId = isUnread ? "" : result.LocalId });
     }
+
+    // A path without items may take queries beside changes, and only the deciding site's response reaches the client.
+    private static ExecutionOutcome WithOtherResults(ExecutionJob job, ExecutionOutcome done, ResponseShape shape) =>
+        job.Operation.ResourceProfile!.HasNoItems && done.Result.Excerpt.Length == 0 && !shape.ReportsFailure
+        && ResponseShape.Decode(job.Effect)?.HasOtherLengthsThan(shape) == true
+            ? done with { Result = done.Result with { Excerpt = ResponseRemarks.OtherResults } }
+            : done;
 
     private static bool IsCompared(ExecutionJob job) => job.View.Sites.Length > 1 && job.View.Makes == job.View.Id
         && job.Operation is { Operator: not Operation.OfFleet, ResourceProfile: { RefusedIf.IsEmpty: true, Task: null } kind } operation

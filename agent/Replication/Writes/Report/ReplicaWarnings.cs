@@ -89,7 +89,7 @@ internal static class ReplicaWarnings
                 "executed there, but refused elsewhere. Run 'cheops replicants check' to compare the replicas",
             SiteStep.Applied when result is { Excerpt: ResponseRemarks.OwnFailure } => null,
             SiteStep.Applied when operation.Kind == OperationKind.Create && result is { Excerpt.Length: > 0 } => result.Excerpt,
-            SiteStep.Applied when result is { Status: 404, Excerpt.Length: > 0 } || EffectRemarks.IsAny(result) => result!.Excerpt,
+            SiteStep.Applied when HasRemark(result) => result!.Excerpt,
             SiteStep.Applied or SiteStep.Removed => null,
             SiteStep.Skipped when operation is { Decision: Decision.Refused, Kind: OperationKind.Update } && result is { Status: 500 } =>
                 "the service failed, and may have executed a part of the change there alone. "
@@ -106,6 +106,9 @@ internal static class ReplicaWarnings
         ResponseRemarks.IsAny(result) ? result!.Excerpt
         : result is { Status: > 0 and < 400 } ? $"accepted there, but failed later: {ResponseText.MessageIn(result.Excerpt)}"
         : $"refused there{Quote(result)}";
+
+    private static bool HasRemark(ServiceResult? result) =>
+        result is { Status: 404, Excerpt.Length: > 0 } or { Excerpt: ResponseRemarks.OtherResults } || EffectRemarks.IsAny(result);
 
     private static string? WhyPending(string name, ReplicaFacts facts)
     {

@@ -146,6 +146,18 @@ public abstract class UnreadResults : CheckedShops
 public sealed class StatementTests() : UnreadResults("""{ "collection": "/query", "items": "none" }""", "/query")
 {
     [Theory]
+    [InlineData("{'rows':[{'a':'b'},{'a':'c'}]}", true)]
+    [InlineData("{'rows':[{'a':'c'}]}", false)]
+    public async Task A_query_that_finds_more_at_another_site_is_applied_with_a_warning(string second, bool isWarned)
+    {
+        (Says["Site1"], Says["Site2"], Says["Site3"]) = ("{'rows':[{'a':'b'}]}", second, "{'rows':[{'a':'b'}]}");
+        var response = await StateAsync("&");
+        Assert.Equal("Site1=applied; Site2=applied; Site3=applied", response.Field("Cheops-Replicas"));
+        Assert.Equal(isWarned, response.Warnings.Contains("at Site2: its response lists other results", StringComparison.Ordinal));
+        Assert.Empty(await UnresolvedAsync());
+    }
+
+    [Theory]
     [InlineData("&")]
     [InlineData("&~")]
     public async Task A_member_of_any_name_is_a_difference(string by)
