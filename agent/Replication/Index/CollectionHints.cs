@@ -31,7 +31,8 @@ internal sealed class CollectionHints
     public IdKind? ShapeOf(string service, string collection) => _known.GetValueOrDefault((service, collection))?.Shape;
 
     /// <summary>The meta-id of a replica in a collection of which neither a path nor an id is known; null for none.</summary>
-    public string? UnnamedIn(string service, string collection) => _known.GetValueOrDefault((service, collection))?.Unnamed.FirstOrDefault();
+    public string? UnnamedIn(string service, string collection) =>
+        _known.GetValueOrDefault((service, collection))?.Unnamed.FirstOrDefault();
 
     /// <summary>The latest collections of a service that have an <see cref="IdNames.NounOf"/>; with null, any.</summary>
     public ImmutableArray<string> Named(string service, string? noun) => _byNoun.GetValueOrDefault((service, noun), []);

@@ -84,7 +84,11 @@ internal sealed class PathHints(string site, ProfileSet profiles, bool isComplet
             Collections.Add(key, address);
 
             // Clients know a replicant by its meta-id.
-            foreach (var id in address is { Kind: AddressKind.Elsewhere } or { Id: "" } ? [] : (string[])[address.Id, key.MetaId]) AddId(key, id);
+            if (address is { Kind: not AddressKind.Elsewhere, Id: not "" })
+            {
+                AddId(key, address.Id);
+                AddId(key, key.MetaId);
+            }
         }
 
         // The parts of a replicant are found through it, so those that have no name of their own need no hint.

@@ -23,6 +23,7 @@ internal sealed class ReplicaComparer(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, IReplicaVariant variants)
 {
     private readonly string _site = context.Site;
+    private readonly SecondPaths _paths = new(context, index.Store);
 
     /// <summary>The item that this site's service has under the name or the id that is asked for.</summary>
     private sealed record FoundItem(ContentQuery Query, ReplicantRecord? Record, ServiceReply Reply);
@@ -115,7 +116,21 @@ internal sealed class ReplicaComparer(
         }
 
         if (response.Status != 200) return OfError(key, reply, isOfContent: comparison is null);
-        return await CompareItemAsync(new(query, record, reply), comparison, wanted);
+        var item = new FoundItem(query, record, reply);
+        return await FindOtherReplicantAsync(item) ?? await CompareItemAsync(item, comparison, wanted);
+    }
+
+    // A replica that is read by its second id must not be adopted, or overwritten, as the site's own resource.
+    private async Task<ReplicaObservation?> FindOtherReplicantAsync(FoundItem item)
+    {
+        var described = item.Query.OnBehalfOf;
+        if (item.Record?.LocalIds.ContainsKey(_site) == true || context.ResourceOf(described) is not { } kind || !SecondPaths.MayHave(kind))
+            return null;
+        var second = await _paths.FindAsync(
+            described.Replicant, kind, item.Reply.Response!, async path => (await ReadAsync(described, path)).Response);
+        return second is { Evidence: not PathEvidence.Doubtful, Record.Key: var other } && other != described.Replicant
+            ? new(_site, ReplicaCondition.Refused, Detail: $"that path leads to the replicant {other.DisplayPath()} there. Use its path")
+            : null;
     }
 
     private ReplicaObservation OfError(ReplicantKey key, ServiceReply reply, bool isOfContent) => reply.Response!.Status switch

@@ -126,12 +126,12 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
     }
 
     // What '/issues.json' creates is at '/issues/ID.json'.
-    private bool TryByConvention(ReadOnlySpan<byte> id, ReadOnlySpan<byte> normalized, ReadOnlySpan<byte> suffix, out ReplicaAddress address)
+    private bool TryByConvention(ReadOnlySpan<byte> id, ReadOnlySpan<byte> item, ReadOnlySpan<byte> suffix, out ReplicaAddress address)
     {
         address = default;
-        var (service, collection) = (ids.Service.Name, Encoding.UTF8.GetString(ResourceNames.CollectionOf(normalized)));
-        return collection.Length > 0 && (ids.TryTranslateSegment(service, collection, id, normalized, out address)
-            || (!suffix.IsEmpty && ids.TryTranslateSegment(service, collection + Encoding.UTF8.GetString(suffix), id, normalized, out address)));
+        var (service, collection) = (ids.Service.Name, Encoding.UTF8.GetString(ResourceNames.CollectionOf(item)));
+        return collection.Length > 0 && (ids.TryTranslateSegment(service, collection, id, item, out address)
+            || (!suffix.IsEmpty && ids.TryTranslateSegment(service, collection + Encoding.UTF8.GetString(suffix), id, item, out address)));
     }
 
     // The item of which a path is a further one, if both end in its id; else null.

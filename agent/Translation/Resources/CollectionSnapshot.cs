@@ -56,7 +56,8 @@ public sealed class CollectionSnapshot
     {
         try
         {
-            if (JsonElement.Parse(body.Span) is { ValueKind: JsonValueKind.Object } root) return root.GetPropertyCount() > 0 ? body : default;
+            if (JsonElement.Parse(body.Span) is { ValueKind: JsonValueKind.Object } root)
+                return root.GetPropertyCount() > 0 ? body : default;
         }
         catch (JsonException) when (mediaType == Forms.Encoded && body.Span.Contains((byte)'='))
         {
@@ -136,7 +137,8 @@ public sealed class CollectionSnapshot
     {
         if (element.ValueKind != JsonValueKind.Object) return;
         _count++;
-        _listedIds.UnionWith(element.EnumerateObject().Where(static member => member.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number)
+        _listedIds.UnionWith(element.EnumerateObject()
+            .Where(static member => member.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number)
             .Select(static member => member.Value.ToString()).Append(name ?? "").Where(_requestedIds.Contains));
         if (!Matches(element) || ++_matchCount > MatchesMax) return;
 

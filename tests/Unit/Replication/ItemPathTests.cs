@@ -69,9 +69,9 @@ public sealed class ItemPathTests : IAsyncLifetime
         var made = await CreateAsync(Issues, "shared");
         Assert.Null(made.Field("Warning"));
 
-        // The second read shows that the responses of this kind have the resource.
-        Assert.Equal([$"POST {Issues}", $"GET {Issues}/1", $"GET {Issues}/1"], RequestsAt("Site1"));
-        Assert.Equal([$"POST {Issues}", $"GET {Issues}/2", $"GET {Issues}/2"], RequestsAt("Site2"));
+        // Nothing is known of the responses at the first create, hence its list. The second read shows that they have the resource.
+        Assert.Equal([$"GET {Issues}", $"POST {Issues}", $"GET {Issues}/1", $"GET {Issues}/1"], RequestsAt("Site1"));
+        Assert.Equal([$"GET {Issues}", $"POST {Issues}", $"GET {Issues}/2", $"GET {Issues}/2"], RequestsAt("Site2"));
         await AskAsync("Site1", "DELETE", $"{Issues}/{Json(made)["id"]}");
         AssertTitles([], ["own"]);
     }
@@ -153,7 +153,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         await CreateAsync(Issues, "shared");
 
         // The one read shows that the responses of this kind have the resource.
-        Assert.Equal([$"POST {Issues}", $"GET {Issues}/1", $"POST {Issues}"], RequestsAt("Site2"));
+        Assert.Equal([$"GET {Issues}", $"POST {Issues}", $"GET {Issues}/1", $"POST {Issues}"], RequestsAt("Site2"));
     }
 
     [Theory]
@@ -484,16 +484,17 @@ public sealed class ItemPathTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task A_name_in_the_place_of_an_id_does_not_change_one_replica_alone()
+    public async Task A_name_in_the_place_of_an_id_reaches_all_replicas()
     {
         _service = "described";
         await CreateAsync("/products/", "tea");
         _one.Add("/products", "own");
         _one.Route = path => path switch { "/products/tea" => "/products/1", "/products/own" => "/products/2", _ => path };
 
-        (await AskAsync("Site1", "DELETE", "/products/tea", status: 422)).AssertProblem("not-replicable", "recorded path", "/products/");
         await AskAsync("Site1", "DELETE", "/products/own");
         AssertTitles(["tea"], ["tea"]);
+        Assert.Null((await AskAsync("Site1", "DELETE", "/products/tea")).Field("Warning"));
+        AssertTitles([], []);
     }
 
     [Fact]
@@ -511,6 +512,7 @@ public sealed class ItemPathTests : IAsyncLifetime
     {
         var tea = Json(await CreateAsync("/items", "tea"))["id"];
         Set(tracker => (tracker.Created, tracker.CreatedStatus) = (_ => (new JsonObject { ["ok"] = true }, ""), 200));
+        Set(tracker => tracker.HasLists = false);
 
         var made = await AskAsync("Site1", "POST", "/notes", Both, """{"title":"note"}""");
         AssertHas("no path", made.Field("Warning"));

@@ -81,7 +81,7 @@ internal sealed class UnnamedCreates(ReplicationContext context, ReplicaIds ids,
     // The collections of different parents behave alike.
     private static ReplicantKey KindOf(DecodedOperation create) => new(
         create.Replicant.Service,
-        string.Join('/', create.Replicant.Collection.Split('/').Select(static segment => IdShape.Of(segment) == IdKind.Name ? segment : "")),
+        string.Join('/', create.Replicant.Collection.Split('/').Select(static part => IdShape.Of(part) == IdKind.Name ? part : "")),
         "");
 
     // A careless service executes an action for a GET too, and most words below an item are actions.
@@ -95,7 +95,8 @@ internal sealed class UnnamedCreates(ReplicationContext context, ReplicaIds ids,
     // Null when nothing shows a new resource.
     private async Task<FoundPath?> SearchAsync(ExecutionJob job, BufferedResponse response, ReadOnlyMemory<byte> sent)
     {
-        var mayBeLate = IsNamedElsewhere(job) || (response.Status == 202 && job.Collection is { IsListed: true });
+        var mayBeLate = job.Collection is { IsListed: true } ? response.Status == 202 || IsNamedElsewhere(job)
+            : IsNamedElsewhere(job) && RequestedIds(job.Operation, sent).Contains(job.View.Key.MetaId);
         for (var pause = PauseFirstMs; ; pause *= 2)
         {
             if ((await FindInListAsync(job, response, sent) ?? await FindAtRequestedIdAsync(job, sent)) is { } found) return found;
@@ -130,7 +131,8 @@ internal sealed class UnnamedCreates(ReplicationContext context, ReplicaIds ids,
         {
             var path = $"{IdNames.WithoutSuffix(above)}/{Uri.EscapeDataString(id)}{IdNames.SuffixOf(above)}";
             var read = (await replicas.ReadAsync(operation, path + ending, context.Closing)).Response;
-            if (read is { Status: 200 } && NewSnapshot(operation, sent).Matches(read.Body)) return new(paths.AddressAt(operation, id, path));
+            if (read is { Status: 200 } && NewSnapshot(operation, sent).Matches(read.Body))
+                return new(paths.AddressAt(operation, id, path));
         }
 
         return null;

@@ -85,7 +85,8 @@ internal sealed class SecondPaths(ReplicationContext context, ReplicantStore sto
     /// <inheritdoc cref="FindAsync"/>
     public static async Task<bool> IsPositionAsync(ReplicantKey asked, BufferedResponse read, Func<string, Task<BufferedResponse?>> get) =>
         int.TryParse(asked.MetaId, out var at) && at >= 0 && !PathCandidates.ValuesIn(read.Body.Span).Contains(asked.MetaId)
-        && await ListAsync(asked.Collection, get) is { } list && at < list.Count && JsonNode.DeepEquals(list[at], JsonTree.TryParse(read.Body.Span));
+        && await ListAsync(asked.Collection, get) is { } list && at < list.Count
+        && JsonNode.DeepEquals(list[at], JsonTree.TryParse(read.Body.Span));
 
     private static async Task<JsonArray?> ListAsync(string collection, Func<string, Task<BufferedResponse?>> get) =>
         await get(collection) is { Status: 200 } list ? JsonTree.TryParse(list.Body.Span) as JsonArray : null;
@@ -101,7 +102,8 @@ internal sealed class SecondPaths(ReplicationContext context, ReplicantStore sto
                 : hints.Collections.Named(service, noun).Union(noun is null ? hints.CollectionsWith(service, id) : []);
             foreach (var collection in look.Collections.Union(others))
             {
-                if (store.WithId(new(service, collection, id)) is { } record && record.AddressAt(_site)?.Id == id) yield return (record, id);
+                if (store.WithId(new(service, collection, id)) is { } record && record.AddressAt(_site)?.Id == id)
+                    yield return (record, id);
             }
         }
     }
@@ -126,8 +128,8 @@ internal sealed class SecondPaths(ReplicationContext context, ReplicantStore sto
         // An earlier profile may have put another field than the path's on record.
         if (onRecord is not { Status: 200 } || !MayBe(look, record, onRecord))
         {
-            var isOfEarlierProfile = onRecord is { Status: 200 or 404 } && store.Hints.HasEarlier(record.Key.Service, record.Key.Collection);
-            return isInCollection && (isOfEarlierProfile || id == look.Segment) ? PathEvidence.Same : null;
+            var isEarlier = onRecord is { Status: 200 or 404 } && store.Hints.HasEarlier(record.Key.Service, record.Key.Collection);
+            return isInCollection && (isEarlier || id == look.Segment) ? PathEvidence.Same : null;
         }
 
         // A client can store a copy under any name. What the service has made and named itself is at its ids alone.

@@ -95,10 +95,13 @@ internal sealed class PathSpellings(WriteParts parts)
             var (hints, dotted) = (_store.Hints, segment.Contains('.', StringComparison.Ordinal) ? $"{Lower(item)}." : null);
 
             // What '/users.json' has created is at '/users/ID.json'.
-            var formatted = IdNames.SuffixOf(segment) is [_, ..] suffix && IdShape.IsUnique(Bare(segment)) ? $"{above}{suffix}/{Bare(segment)}" : null;
+            var formatted = IdNames.SuffixOf(segment) is [_, ..] suffix && IdShape.IsUnique(Bare(segment))
+                ? $"{above}{suffix}/{Bare(segment)}"
+                : null;
             above = item;
             foreach (var candidate in (string?[])[
-                item, Lower(item), hints.WithCapitals(service, item), dotted, bare, Lower(bare), hints.WithCapitals(service, bare), formatted])
+                item, Lower(item), hints.WithCapitals(service, item), dotted,
+                bare, Lower(bare), hints.WithCapitals(service, bare), formatted])
             {
                 if (candidate is null || _store.AtItem(service, Encoding.ASCII.GetBytes(candidate)) is not { } record) continue;
                 var asGiven = found is null ? path[..end] : found.Own + path[found.Spelled.Length..end];

@@ -37,21 +37,11 @@ internal sealed class SuspectPaths(ReplicantStore store)
         for (var item = path; item.LastIndexOf('/') is > 0 and var slash; item = item[..slash])
         {
             if (IsReplicant(service, item)) return item == path ? null : Whole();
-            var (above, id) = (store.MetaPathOf(service, item[..slash]), IdNames.WithoutSuffix(Uri.UnescapeDataString(item[(slash + 1)..])));
-            var isWritten = item == path && method != HttpMethod.Post;
+            var above = store.MetaPathOf(service, item[..slash]);
+            var id = IdNames.WithoutSuffix(Uri.UnescapeDataString(item[(slash + 1)..]));
             if (IsUnsure(service, above)) return item;
-            if (!HasReplicas(service, above))
-            {
-                if (IsIdElsewhere(service, above, id)) return item;
-            }
-            else if (!HasShape(service, above, id, IdKind.Number))
-            {
-                return item;
-            }
-            else if (isWritten)
-            {
-                return null;
-            }
+            if (IsAmongNumbers(service, above, id)) return item == path ? null : Whole();
+            if (HasReplicas(service, above) || IsIdElsewhere(service, above, id)) return item;
         }
 
         return Whole();
@@ -69,7 +59,7 @@ internal sealed class SuspectPaths(ReplicantStore store)
         var (item, above) = (new ReplicantKey(service, shape.Collection, id).ItemPath(), store.MetaPathOf(service, shape.Collection));
         if (IsReplicant(service, item)) return null;
         if (IsUnsure(service, above) || IsUnsure(service, ResourcePaths.CollectionOf(request.Profile.Paths, above) ?? above)) return item;
-        if (!SecondPaths.MayHave(kind) || !HasReplicas(service, above) || HasShape(service, above, id, IdKind.Number)) return null;
+        if (!SecondPaths.MayHave(kind) || !HasReplicas(service, above) || IsAmongNumbers(service, above, id)) return null;
 
         var mayCreate = kind.IdChosenBy == IdChooser.Client && request.Exchange.Request.Method == HttpMethod.Put;
         var isUsual = IdShape.Of(id) == IdKind.Name ? mayCreate : _hints.Collections.ShapeOf(service, above) == IdShape.Of(id);
@@ -85,8 +75,8 @@ internal sealed class SuspectPaths(ReplicantStore store)
         _hints.Collections.Has(service, collection) || store.IsCollection(service, Encoding.UTF8.GetBytes(collection));
 
     // A service could not tell two numbers apart that both end its paths.
-    private bool HasShape(string service, string collection, string id, IdKind shape) =>
-        IdShape.Of(id) == shape && _hints.Collections.ShapeOf(service, collection) == shape;
+    private bool IsAmongNumbers(string service, string collection, string id) =>
+        IdShape.Of(id) == IdKind.Number && _hints.Collections.ShapeOf(service, collection) == IdKind.Number;
 
     private bool IsIdElsewhere(string service, string above, string id) => _hints.CollectionsWith(service, id)
         .Any(collection => !IdShape.IsCounted(id) || IdNames.NounOf(collection) == IdNames.NounOf(above));

@@ -51,7 +51,8 @@ internal sealed class UnknownPaths(WriteParts parts)
         if (_suspects.ItemOf(request, shape, namesSeveralSites) is not { } item) return default;
 
         var (slash, kind) = (item.LastIndexOf('/'), shape.Resource);
-        var key = new ReplicantKey(request.Service, _store.MetaPathOf(request.Service, item[..slash]), Uri.UnescapeDataString(item[(slash + 1)..]));
+        var above = _store.MetaPathOf(request.Service, item[..slash]);
+        var key = new ReplicantKey(request.Service, above, Uri.UnescapeDataString(item[(slash + 1)..]));
         if (await ReadAsync(request, key, kind, item) is not { Status: 200 } read) return default;
         var second = await _paths.FindAsync(key, kind, read, path => ReadAsync(request, key, kind, path));
         if (second is not { Record: var record } || !parts.IsShared(record)) return default;

@@ -54,7 +54,8 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
                 + $"Nothing was changed. {advice}. If the field is no such id, give that kind \"siteFields\": \"listed\"");
         }
 
-        write.Warn($"'{named.Field}' has the id of a replicant in {record.Key.Collection}, which may get another id at other sites. {advice}");
+        write.Warn(
+            $"'{named.Field}' has the id of a replicant in {record.Key.Collection}, which may get another id at other sites. {advice}");
         return null;
     }
 
@@ -118,7 +119,8 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
         var name = isDescribed ? other!.Name : IdNames.WithoutSuffix(collection[(collection.LastIndexOf('/') + 1)..]);
         var kind = own.Collection.IsConvention ? $"the kind with \"collection\": \"{operation.Replicant.Collection}\"" : own.Name;
         var field = named.Field.StartsWith($"{FieldPath.Each}.", StringComparison.Ordinal) ? named.Field[3..] : named.Field;
-        var advice = $"In a profile, give {kind} \"references\": {{\"{field}\": {{\"resource\": \"{name}\", \"dependency\": \"reliance\"}}}}";
+        var advice =
+            $"In a profile, give {kind} \"references\": {{\"{field}\": {{\"resource\": \"{name}\", \"dependency\": \"reliance\"}}}}";
         if (isDescribed) return advice;
         var suffix = IdNames.SuffixOf(collection);
         var item = suffix.Length == 0 ? "" : $", \"item\": \"{IdNames.WithoutSuffix(collection)}/{{id}}{suffix}\"";

@@ -32,11 +32,15 @@ public sealed class SecondPathTests : TrackerSites
     }
 
     [Theory]
-    [MemberData(nameof(Operators))]
-    public async Task Another_sites_second_id_makes_no_copy(string scope)
+    [InlineData(Both, "tills", 403)]
+    [InlineData(Both, "till", 403)]
+    [InlineData(Strong, "till", 403)]
+    [InlineData(Merged, "tills", 404)]
+    public async Task Another_sites_second_id_makes_no_copy(string scope, string title, int status)
     {
         await CreateKeyAsync("plain", scope);
-        await AskAsync($$"""PATCH /keys/{{One["till"]["token"]}} {"title":"tills"}""", scope, 404, "Site2");
+        var refused = await AskAsync($$"""PATCH /keys/{{One["till"]["token"]}} {"title":"{{title}}"}""", scope, status, "Site2");
+        if (scope != Merged) AssertSays(refused, $"the replicant /keys/{One["till"]["id"]}");
         AssertTitles("till", "own till");
     }
 

@@ -54,7 +54,8 @@ public abstract class TrackerSites : IAsyncLifetime
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
         foreach (var (site, tracker) in Names.Zip([One, Two]))
         {
-            foreach (var service in (string[])["plain", "documents", "described", "suffixed"]) Sites[site].Services[service] = tracker.AnswerAsync;
+            foreach (var service in (string[])["plain", "documents", "described", "suffixed"])
+                Sites[site].Services[service] = tracker.AnswerAsync;
             Sites[site].Fleets = new InvitedSite(site, Names).Surroundings(Sites.Time);
         }
 
@@ -96,7 +97,8 @@ public abstract class TrackerSites : IAsyncLifetime
     {
         var parts = request.Split(' ', 3);
         var headers = (scope.Length > 0 ? $"Scope: {scope}\r\n" : "") + (parts.Length > 2 ? $"Content-Type: {type}\r\n" : "");
-        var response = await Sites.WithTimeAsync(Sites[site].AskAsync(Service, parts[0], parts[1], headers, parts.ElementAtOrDefault(2) ?? ""));
+        var body = parts.ElementAtOrDefault(2) ?? "";
+        var response = await Sites.WithTimeAsync(Sites[site].AskAsync(Service, parts[0], parts[1], headers, body));
         Assert.True(response.FirstLine.Split(' ')[1] == $"{status}", $"{request}: {response.Head}{response.Content}");
         await SimulatedTime.PassAsync(Sites.Time, FollowMs, 50);
         return response;

@@ -131,7 +131,8 @@ public sealed class UntranslatedIdTests : TrackerSites
         NeedSuffixes();
         Service = service;
         var metaId = await CreateAnnAsync(Both, "/users.json");
-        Assert.Equal(["ann", "visitor"], Json(await AskAsync("GET /users.json", Both)).AsArray().Select(static user => $"{user!["title"]}"));
+        var listed = Json(await AskAsync("GET /users.json", Both)).AsArray();
+        Assert.Equal(["ann", "visitor"], listed.Select(static user => $"{user!["title"]}"));
         AssertQuiet(await AskAsync($$"""PATCH /users/{{metaId}}.json {"title":"anna"}"""));
         AssertTitles("anna", "anna visitor");
     }
