@@ -14,6 +14,7 @@ using Cheops.Agent.Requests;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Spread;
 using Cheops.Agent.Spread.Items;
+using Cheops.Agent.Spread.Lists;
 using Cheops.Agent.Spread.Mirrors;
 using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Spread.Targets;
@@ -100,8 +101,9 @@ internal static class RequestComposition
         var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, siteClient, parts.Tokens, parts.Owner, planner);
         var deletions = parts.Replication?.CollectionRequests(oneSite, siteClient, defaults, users, parts.Bodies, next: oneSite);
         var atFirst = new MirroredCreates(parts.Site, siteClient, parts.Mesh, parts.Mirroring);
+        var saved = new SavedLists(parts.Replication?.GuardOver(siteClient));
         var spread = new SpreadRequests(
-            parts.Site, siteClient, parts.Mesh, replicants, parts.Bodies, replicated, deletions, atFirst.RunAsync);
+            parts.Site, siteClient, parts.Mesh, replicants, parts.Bodies, replicated, deletions, atFirst.RunAsync, saved);
         Collaborations collaborations = null!;
         collaborations = new Collaborations
         {
@@ -125,7 +127,7 @@ internal static class RequestComposition
             Fleets = parts.Replication?.FleetRequests(oneSite, replicated!),
             Spread = spread,
             Deletions = deletions,
-            Guard = parts.Replication?.GuardOver(siteClient),
+            Guard = saved,
             Refusals = parts.Replication?.GateOver(siteClient) is { } gate
                 ? (request, problem) => gate.RespondAsync(request, problem)
                 : null,

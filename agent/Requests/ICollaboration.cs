@@ -52,7 +52,7 @@ internal sealed class Collaborations
     /// </summary>
     public ICollaboration? Deletions { get; init; }
 
-    /// <summary>Examines writes before any collaboration gets them. Null at an agent that does not replicate.</summary>
+    /// <summary>Examines writes before any collaboration gets them; null for no examination.</summary>
     public IWriteGuard? Guard { get; init; }
 
     /// <summary><c>Replication/Probing/RefusalGate</c>. Null at an agent that does not replicate.</summary>

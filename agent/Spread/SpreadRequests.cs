@@ -27,14 +27,15 @@ namespace Cheops.Agent.Spread;
 /// <param name="replicated">Makes what is divided between sites; null at an agent that does not replicate.</param>
 /// <param name="collections">Deletes a collection here, with the replicants in it; null at an agent that does not replicate.</param>
 /// <param name="makeAtFirst">Creates a resource at the first of several sites.</param>
+/// <param name="saved">Is told of the joined lists, which clients may send back.</param>
 internal sealed class SpreadRequests(
     string site, SiteClient siteClient, IMesh mesh, IReplicants replicants, IBodyStore bodies, ICollaboration? replicated,
-    ICollaboration? collections, MakeAtFirst makeAtFirst) : ICollaboration
+    ICollaboration? collections, MakeAtFirst makeAtFirst, SavedLists saved) : ICollaboration
 {
     /// <summary>How long after a list or an event a new watch looks again at what was held in it.</summary>
     private const int HeldAggregatesTimeMs = 900_000;
 
-    private readonly JoinedLists _lists = new(site, siteClient, replicants.Index);
+    private readonly JoinedLists _lists = new(site, siteClient, replicants.Index, saved);
     private readonly JoinedWatches _watches = new(site, siteClient, mesh, replicants.Index);
     private readonly ListsBelowReplicants _below = new(site, siteClient, replicants.Index);
     private readonly Searches _searches = new(siteClient);
@@ -139,7 +140,12 @@ internal sealed class SpreadRequests(
 
     private async Task<bool> TryItemAsync(PlannedRequest request, TargetSites sites, Plan first, byte[]? parent)
     {
-        if (first is SpreadPlan && sites.IsLast) await _below.WarnAsync(request, sites);
+        if (first is SpreadPlan && sites.IsLast && await _below.WarnAsync(request, sites) is { } refusal)
+        {
+            await ReadResponder.RefuseAsync(request.Exchange, refusal);
+            return true;
+        }
+
         return await _items.TryAsync(request, sites, WhereNoneHasAsync, parent, async () => await _lists.TryAsync(request, sites));
 
         // A service may show a resource only in a form that the agent has not asked for. So each site gets a deletion, until one has it.

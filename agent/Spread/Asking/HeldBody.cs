@@ -55,6 +55,9 @@ internal sealed class HeldBody(BodySource source) : BodySource
         return new HeldBody(source) { Headers = headers, IsMarked = ReplicaMarks.AreIn(call.Answer) };
     }
 
+    /// <summary>A body that is at hand.</summary>
+    public static HeldBody Of(ReadOnlyMemory<byte> bytes) => new(new MemoryBody(bytes));
+
     /// <summary>The headers with which the body is passed on to the client.</summary>
     public FieldLines HeadersToPass() => new FieldLines().AddEncoded(Headers.Span);
 

@@ -10,11 +10,16 @@ namespace Cheops.Agent.Spread.Asking;
 /// <param name="MetaId">The replicant's meta-id.</param>
 /// <param name="Sites">The sites that have a replica.</param>
 /// <param name="Ids">The id of the replica at each of them.</param>
-internal sealed record Replicas(string MetaId, ImmutableArray<string> Sites, ImmutableArray<string> Ids);
+internal sealed record Replicas(string MetaId, ImmutableArray<string> Sites, ImmutableArray<string> Ids)
+{
+    /// <summary>Whether a site has still to execute a change of the replicant, so that <see cref="Sites"/> may be outdated.</summary>
+    public bool IsChanging { get; init; }
+}
 
 /// <summary>
 /// How a site's agent tells an agent that joins lists which elements are replicas: each element is sent as <c>["mark",element]</c>.
-/// The mark is empty for the site's own resources, else <c>META-ID SITE=ID SITE=ID</c> with percent-encoded ids.
+/// The mark is empty for the site's own resources, else <c>META-ID SITE=ID SITE=ID</c> with percent-encoded ids. While the
+/// replicant is changing, each pair is <c>SITE==ID</c>, which earlier agents read as the same pair.
 /// </summary>
 /// <remarks>
 /// Agents of 0.1.0 mark replicas in <c>siteField</c> instead, and say <c>Cheops-Shared: ?1</c>. Its preview does neither: at a site outside
@@ -28,7 +33,8 @@ internal static class ReplicaMarks
 
     /// <summary>The mark of an element; <paramref name="replicas"/> is null for a site's own.</summary>
     public static string Write(Replicas? replicas) => replicas is null ? "" : string.Join(' ', [
-        Uri.EscapeDataString(replicas.MetaId), .. replicas.Sites.Select((site, i) => $"{site}={Uri.EscapeDataString(replicas.Ids[i])}")]);
+        Uri.EscapeDataString(replicas.MetaId),
+        .. replicas.Sites.Select((site, i) => $"{site}{(replicas.IsChanging ? "==" : "=")}{Uri.EscapeDataString(replicas.Ids[i])}")]);
 
     /// <summary>The replicas that a mark names; null for none.</summary>
     public static Replicas? Read(string mark)
@@ -39,7 +45,10 @@ internal static class ReplicaMarks
         return new Replicas(
             Uri.UnescapeDataString(words[0]),
             [.. pairs.Select(static pair => pair[0])],
-            [.. pairs.Select(static pair => Uri.UnescapeDataString(pair[^1]))]);
+            [.. pairs.Select(static pair => Uri.UnescapeDataString(pair[^1]))])
+        {
+            IsChanging = pairs is [{ Length: > 2 }, ..],
+        };
     }
 
     /// <summary>Writes an element with its mark.</summary>

@@ -20,11 +20,12 @@ namespace Cheops.Agent.Spread.Lists;
 /// Makes one list of those of several sites: 1. all are asked at once, and the heads of their responses awaited; 2.
 /// <see cref="ListChoice"/> may refuse the request; 3. <see cref="ListOfSites"/> looks at the responses and makes one page of them.
 /// </summary>
+/// <param name="saved">Is told of the lists, which clients may send back; null where nobody is.</param>
 /// <remarks>
 /// Heads are awaited for 5 s and the first: when none has come by then, it is a long list and no site is missing. Where this site's own
 /// response is there already, nobody is awaited longer.
 /// </remarks>
-internal sealed class JoinedLists(string site, SiteClient siteClient, IReplicantIndex replicants)
+internal sealed class JoinedLists(string site, SiteClient siteClient, IReplicantIndex replicants, SavedLists? saved = null)
 {
     /// <summary>Responds to the request, unless none of the sites has a list and there are alternatives.</summary>
     /// <param name="query">The request's query, where it is parsed already.</param>
@@ -77,6 +78,7 @@ internal sealed class JoinedLists(string site, SiteClient siteClient, IReplicant
             Page = page,
             Asked = asked,
             Asking = asking,
+            Saved = saved,
         };
         try
         {

@@ -42,10 +42,11 @@ internal static class ListChoice
     /// <summary>The warning for joined responses that differ in a further array; null for none. A table's columns are fitted.</summary>
     public static string? WarningOfOtherArrays(ListSurvey[] joined, ListProfile lists)
     {
-        var names = joined.SelectMany(static survey => survey.OtherArrays.Keys).Where(name => name != lists.Table?.Columns);
+        var names = joined.SelectMany(static survey => survey.OtherArrays.Keys).Where(name => name != lists.Table?.Columns)
+            .Except(lists.OfOneSite.Select(static field => field.Text));
         return names.FirstOrDefault(Differs) is { } other
             ? $"only '{joined[0].Name}' is joined: '{other}' differs between the sites and shows only one site's elements. "
-                + "Name one site in the scope to read it"
+                + $"Name one site in the scope to read it, or put \"lists\": {{\"ofOneSite\": [\"{other}\"]}} into a profile"
             : null;
 
         // A long response may have the array after what was read of it.

@@ -36,6 +36,12 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
     /// <summary>What is held of a joined page before its head is sent: a failure up to there is an error response.</summary>
     private const int ListHeldSizeMax = 1024 * 1024;
 
+    /// <summary>Most pages of a site that are read again to see that it lists a replica, where nothing suggests otherwise.</summary>
+    private const int PagesCheckedMax = 8;
+
+    /// <summary>The size of those pages, where the profile says how lists continue.</summary>
+    private const int PageCheckedSize = 500;
+
     private readonly List<AheadBody> _ahead = [];
     private AskedSite[] _have = [];
     private ListSurvey[] _surveys = [];
@@ -52,6 +58,9 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
 
     /// <summary>Asks them for more.</summary>
     public required ListQuestions Asking { get; init; }
+
+    /// <summary>Is told of the page, which a client may send back; null where nobody is.</summary>
+    public SavedLists? Saved { get; init; }
 
     private ListProfile Lists => request.Profile.Lists;
 
@@ -141,23 +150,35 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
     // 3.
     private async Task<ListOutcome> JoinAsync()
     {
-        ImmutableArray<string> marking =
-            [.. _have.Where(one => one.Site != site && one.Call.Answer.TryGet(SiteClient.SharedField, out _))
-                .Select(static one => one.Site)];
+        var marking = MarkingSites();
         var mayShare = replicants.Any || !marking.IsEmpty;
         var page = Lists.Next is null ? await new PagePlanner(Query, Lists, _joined, Asking.ProbeAsync).PlanAsync(mayShare) : null;
         if (page is { HasLinks: false }) TellOfUnreadPages();
         var ranked = RankSites();
-        var shared = new SharedElements(replicants, request, () => ranked, marking, sites.Shown) { Reads = sites.Aggregates };
+        var shared = new SharedElements(replicants, request, () => ranked, marking, sites.Shown)
+        {
+            Reads = sites.Aggregates,
+            IsQuiet = sites.Aggregates is { WasQuiet: true },
+        };
         await using var aggregates =
             mayShare ? AggregateElements.For(siteClient, request, sites.Known, replicants, shared, Asked, sites.Aggregates) : null;
+        var doubts = new ListDoubts(request, Query, _joined, Asking) { Moving = mayShare ? new MovingReplicants(shared) : null };
+        await doubts.LookAsync(shared, mayShare, _have.Select(static one => one.Site));
+        using var again = new ListQuestions(siteClient, request, page?.OfSites ?? Query.WithLimit(Lists.Limit[0], PageCheckedSize));
         var held = new HeldLists(shared.PathOf);
         if (mayShare) await HoldListsAsync(held, aggregates, page);
-        var read = await OpenAsync(page);
+        var earlier = new EarlierLists(shared, OpenerOf(again, page), again.FollowAsync);
+        var read = await OpenAsync(page, doubts);
         var once = new ShownOnce(shared, ranked, read, mayShare, held, site)
         {
             FindsNamesakes = Asking.Resource is { IsFoundAnywhere: true } && !Lists.Order.IsEmpty,
             IsGoneHereAsync = IsGoneHereAsync,
+            Earlier = earlier,
+            Doubts = doubts,
+            MayFilter = Query.MayFilter,
+
+            // Lists with versions are large, and controllers read them all the time.
+            PagesChecked = Lists.Events is null ? PagesCheckedMax : 0,
         };
         var merger = new ListMerger(read, RulesFor(page, ranked, once, aggregates));
         var body = new HeldBody(
@@ -165,11 +186,39 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         await body.FillAsync(ListHeldSizeMax);
         if (merger.IsEmpty && MaySearchOn) return default;
         NotePlan(Asked.Warnings(site, "list").Concat(aggregates?.Warnings(site) ?? []));
-        if (once.OfNamesakes is { } namesakes) ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, namesakes));
-        if (ListChoice.WarningOfOtherArrays(_joined, Lists) is { } unjoined)
-            ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, unjoined));
+        doubts.Add(once.OfNamesakes);
+        await TellAsync(doubts, page, ranked);
         return await SendAsync(merger, body, page);
     }
+
+    private async Task TellAsync(ListDoubts doubts, JoinedPage? page, string[] ranked)
+    {
+        foreach (var warning in await doubts.TellAsync(page, ranked))
+            ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, warning));
+        if (page is { Next: null } && doubts.Origins is { } origins && _have.Length > 1) Saved?.Note(request, origins);
+    }
+
+    // A response that is held whole saves the question. It has to be copied before the page reads on in it.
+    private Func<string, Task<SiteList>> OpenerOf(ListQuestions again, JoinedPage? page)
+    {
+        var whole = _joined.Where(static survey => survey is { Place.HasBegun: false, Body.HasEnded: true })
+            .ToDictionary(static survey => survey.Place.Site, static survey => survey.Body.Copy());
+        return async of =>
+        {
+            var version = Page.Done.Concat(Page.Asked).FirstOrDefault(place => place.Site == of)?.Version ?? "";
+            var held = whole.GetValueOrDefault(of);
+            return new SiteList(new(of), held ?? await again.BeginAsync(of, version), _joined[0].Fit(Lists), Asking.Resource, false)
+            {
+                Pages = PagesOf(page),
+                Limit = held is null && page is null ? PageCheckedSize : Query.Limit,
+            };
+        };
+    }
+
+    private static SitePages? PagesOf(JoinedPage? page) => page is null ? null : new SitePages(page.OfSites, page.HasLinks);
+
+    private ImmutableArray<string> MarkingSites() =>
+        [.. _have.Where(one => one.Site != site && one.Call.Answer.TryGet(SiteClient.SharedField, out _)).Select(static one => one.Site)];
 
     private async Task<bool> IsGoneHereAsync(byte[] item)
     {
@@ -177,12 +226,13 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         return asked.Status is 404 or 410;
     }
 
-    // Nothing says by which parameter a header's token is sent back. A client that has set a limit expects no whole list.
+    // Nothing says by which parameter a site takes its token back. After a full page, a larger limit leads on. A client that has set a
+    // limit expects no whole list.
     private void TellOfUnreadPages()
     {
         foreach (var survey in _joined)
         {
-            if (ListHeaders.TokenHeaderOf(survey.Body) is not { } header) continue;
+            if (ListHeaders.TokenHeaderOf(survey.Body) is not { } header || survey.Count == Query.Limit) continue;
             var reason = $"{survey.Place.Site} has more pages, but links to them only in the header {header}. "
                 + "Ask for a page that holds all elements, or name one site in the scope";
             if (Query.Limit is null) throw new NotJoinedException(reason);
@@ -248,10 +298,10 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
 
     private IEnumerable<ListPlace> EmptyPlaces() => _surveys.Except(_joined).Select(static survey => survey.Place with { IsDone = true });
 
-    private async Task<ImmutableArray<SiteList>> OpenAsync(JoinedPage? page)
+    private async Task<ImmutableArray<SiteList>> OpenAsync(JoinedPage? page, ListDoubts doubts)
     {
         var read = ImmutableArray.CreateBuilder<SiteList>();
-        foreach (var survey in _joined) read.Add(ListOf(survey, await Asking.PastMarkerAsync(survey), page));
+        foreach (var survey in _joined) read.Add(ListOf(survey, await Asking.PastMarkerAsync(survey), page, doubts));
         if (sites.Shown?.Away is { } away && Query.Version.Text.Length == 0 && !Continuation.IsOne(Query.From))
         {
             var lists = _joined[0].Fit(Lists);
@@ -262,10 +312,11 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         return read.ToImmutable();
     }
 
-    private SiteList ListOf(ListSurvey survey, BodySource body, JoinedPage? page) =>
+    private SiteList ListOf(ListSurvey survey, BodySource body, JoinedPage? page, ListDoubts? doubts = null) =>
         new(survey.Place, body, survey.Fit(Lists), Asking.Resource, mayBeCut: Query.Limit is not null)
         {
-            Pages = page is null ? null : new SitePages(page.OfSites, page.HasLinks),
+            Pages = PagesOf(page),
+            Warn = doubts is null ? null : doubts.Require,
             Limit = Query.Limit,
         };
 

@@ -9,6 +9,7 @@ using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Spread.Targets;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Spread.Lists;
 
@@ -32,12 +33,16 @@ internal sealed class SharedElements(
     /// <summary>Null where replicas are shown as they are.</summary>
     public AggregateReads? Reads { get; init; }
 
+    /// <summary>Whether this site knows of no unfinished change of any replicant.</summary>
+    public bool IsQuiet { get; init; }
+
     /// <summary>The sites of the element that comes next; null when it is left out, since another site shows it.</summary>
     public async ValueTask<string?> SitesOfAsync(IListed list) =>
         !await IsSeenAsync(list) ? null : await ReplicasOfAsync(list) is { } replicas ? SitesOf(list, replicas.Sites) : list.Site;
 
     /// <summary>What this site's agent says of one of its elements to an agent that joins lists.</summary>
-    public async ValueTask<string?> MarkOfAsync(IListed list) => ReplicaMarks.Write(await ReplicasOfAsync(list));
+    public async ValueTask<string?> MarkOfAsync(IListed list) => ReplicaMarks.Write(
+        await ReplicasOfAsync(list) is { } replicas ? replicas with { IsChanging = await FindChangingAsync(list) is not null } : null);
 
     /// <summary>The replicas of an element, as its site's agent or this one knows them; null for a site's own resource.</summary>
     public async Task<Replicas?> ReplicasOfAsync(IListed list)
@@ -100,10 +105,19 @@ internal sealed class SharedElements(
         // Without a profile, a path may have the element's name. And a list may stand beside its elements, as '/db/_all_docs' does, which
         // only an id that is no service's number can show.
         if (id is null || id.All(char.IsAsciiDigit))
-            return list.Value(["name"], out _) is { Length: > 0 } name ? await FindAsync(list, name, PathOf(list, name)) : null;
+            return await FindByNameAsync(list);
         var parent = _path.AsSpan().TrimEnd((byte)'/').LastIndexOf((byte)'/');
         return parent > 0 ? await FindAsync(list, id, [.. _path[..(parent + 1)], .. Encode(id)]) : null;
     }
+
+    /// <summary>The element's replicant, if a site has still to execute a change of it; else null.</summary>
+    public async ValueTask<Replicant?> FindChangingAsync(IListed list) =>
+        !IsQuiet && await FindAsync(list) is { Operator: not ReplicationOperator.Fleet } replicant
+        && PathOf(list, replicant.MetaId) is { } path && replicants.IsUnderWay(request.Service, path) ? replicant : null;
+
+    /// <summary>Whether this site or the element's knows of an unfinished change of its replicant.</summary>
+    public async ValueTask<bool> IsChangingAsync(IListed list) =>
+        ToldOf(list) is { IsChanging: true } || await FindChangingAsync(list) is not null;
 
     /// <summary>The replicant that this site's index has at a path; null for none.</summary>
     public async ValueTask<Replicant?> FindAsync(byte[]? item)
@@ -117,6 +131,17 @@ internal sealed class SharedElements(
 
     private async Task<Replicant?> FindAsync(IListed list, string id, byte[]? item) =>
         await FindAsync(item) is { } replicant && IsReplica(replicant, list, id) ? replicant : null;
+
+    private async Task<Replicant?> FindByNameAsync(IListed list)
+    {
+        foreach (var member in ElementKeys.Addresses)
+        {
+            if (list.Value([member], out _) is { Length: > 0 } name && await FindAsync(list, name, PathOf(list, name)) is { } replicant)
+                return replicant;
+        }
+
+        return null;
+    }
 
     private bool IsByConvention() => request.Profile.Paths.Match(_path).Kind is PathKind.None or PathKind.Convention;
 

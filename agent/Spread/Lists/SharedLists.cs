@@ -41,7 +41,7 @@ internal sealed class SharedLists(string site, SiteClient siteClient, IMesh mesh
             return;
         }
 
-        var shared = new SharedElements(replicants.Index, request, () => [site]);
+        var shared = new SharedElements(replicants.Index, request, () => [site]) { IsQuiet = replicants.IsQuiet };
         await using var aggregates = AggregateElements.For(siteClient, request, mesh.Sites, replicants.Index, shared);
         var isMarked = ReplicaMarks.AreIn(exchange.Request);
         var list = OneList.Open(request, survey, isMarked ? shared.MarkOfAsync : shared.SitesOfAsync, aggregates, isMarked);

@@ -16,15 +16,17 @@ namespace Cheops.Agent.Spread.Lists;
 /// <param name="mayShare">Whether any of the sites may have replicas.</param>
 /// <param name="held">The lists that can be looked into before their turn.</param>
 /// <remarks>
-/// A paginated list may omit a replicant that the first of its sites does not list, as with a filter. Until a site that lost its data has
-/// caught up, its replicas may show twice. Without <c>listsOf</c>, a list whose elements have another path shows each replica, unless the
-/// id is a name or a UUID and the two paths are siblings.
+/// Until a site that lost its data has caught up, its replicas may show twice. Without <c>listsOf</c>, a list whose elements have another
+/// path shows each replica (see <see cref="UnmatchedElements"/>), unless the id is a name or a UUID and the two paths are siblings.
 /// </remarks>
 internal sealed class ShownOnce(
     SharedElements shared, string[] ranked, IReadOnlyList<SiteList> lists, bool mayShare, HeldLists held, string here)
 {
     /// <summary>Most elements of a joined list whose names are kept, to warn when another site has one of them too.</summary>
     private const int NamesakesComparedMax = 1_024;
+
+    /// <summary>Most pages of an earlier site that are read to find a replica which it may well lack.</summary>
+    private const int PagesSearchedMax = 64;
 
     private readonly HashSet<string> _seen = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _firstSites = new(StringComparer.Ordinal);
@@ -34,6 +36,18 @@ internal sealed class ShownOnce(
 
     /// <summary>Asks whether this site's service lacks the resource at a path.</summary>
     public required Func<byte[], Task<bool>> IsGoneHereAsync { get; init; }
+
+    /// <summary>Says whether a site lists a replica on another page.</summary>
+    public required EarlierLists Earlier { get; init; }
+
+    /// <summary>Most pages of such a site that are read where neither a filter nor a change suggests that it lacks the replica.</summary>
+    public int PagesChecked { get; init; }
+
+    /// <summary>Whether the request may choose among the elements, so that only some replicas are listed.</summary>
+    public bool MayFilter { get; init; }
+
+    /// <summary>Is told of each element that is shown, and of what stays uncertain.</summary>
+    public required ListDoubts Doubts { get; init; }
 
     /// <summary>The warning that two sites have different elements of one name; null while none was found.</summary>
     public string? OfNamesakes { get; private set; }
@@ -68,13 +82,10 @@ internal sealed class ShownOnce(
             return null;
         }
 
-        if (!mayShare) return list.Site;
-
-        // An id means something only below its parent.
-        var item = Encoding.ASCII.GetString(shared.PathOf(list) ?? []).TrimEnd('/');
-        var keys = new Keys(item[..(item.LastIndexOf('/') + 1)]);
+        if (!mayShare) return await ShowOwnAsync(list);
+        var keys = new Keys(EarlierLists.ParentOf(shared.PathOf(list)));
         if (await shared.ReplicasOfAsync(list) is not { } replicas || !replicas.Sites.Contains(list.Site))
-            return ShowsUnmarked(list, keys) ? list.Site : null;
+            return ShowsUnmarked(list, keys) ? await ShowOwnAsync(list) : null;
         foreach (var (at, site) in replicas.Sites.Index())
         {
             if (site == list.Site || outliving.Contains(site)) continue;
@@ -83,7 +94,14 @@ internal sealed class ShownOnce(
         }
 
         NoteShown(list.Site, replicas, keys);
+        await Doubts.NoteShownAsync(list, replicas);
         return string.Join(',', replicas.Sites.Order(StringComparer.Ordinal));
+    }
+
+    private async ValueTask<string> ShowOwnAsync(IListed list)
+    {
+        await Doubts.NoteShownAsync(list, null);
+        return list.Site;
     }
 
     // Another site may have named the element as a replica of what it has shown.
@@ -100,7 +118,7 @@ internal sealed class ShownOnce(
     {
         var rank = Array.IndexOf(ranked, site);
         if (rank < 0 || rank > Array.IndexOf(ranked, list.Site) || WasReadToEnd(site)) return false;
-        if (site != here) return true;
+        if (site != here) return await IsListedAtAsync(site, list, id, metaId);
         var own = await held.ReadAsync(site);
         if ((held.Find(site, shared.PathOf(list, id)) ?? held.Find(site, shared.PathOf(list, metaId))) is not null) return true;
 
@@ -110,7 +128,23 @@ internal sealed class ShownOnce(
         // The other site has not heard of a new replica here, or this site has lost the record of its removal. Only the service knows.
         var isDisputed = shared.ToldOf(list) is { } told && !told.Sites.Contains(site);
         if (isDisputed && shared.PathOf(list, metaId) is { } path && await IsGoneHereAsync(path)) return false;
-        return string.CompareOrdinal(site, list.Site) < 0 || await shared.FindAsync(list) is not null;
+        return (string.CompareOrdinal(site, list.Site) < 0 || await shared.FindAsync(list) is not null)
+            && await IsListedAtAsync(site, list, id, metaId);
+    }
+
+    // What cannot be found out is taken to be so.
+    private async ValueTask<bool> IsListedAtAsync(string site, IListed list, string id, string metaId)
+    {
+        var isChanging = await shared.IsChangingAsync(list);
+        var mayLack = isChanging || MayFilter;
+        if (!mayLack && PagesChecked == 0) return true;
+        var parent = EarlierLists.ParentOf(shared.PathOf(list));
+        var isListed = await Earlier.HasAsync(site, parent, id, metaId, mayLack ? PagesSearchedMax : PagesChecked);
+        if (isListed is null && mayLack)
+            Doubts.Add($"these pages omit any replicant that {site} has and does not list. Ask for larger pages, or name one site");
+        if (isListed == false && isChanging && lists.All(one => one.Site != site || !one.IsFromStart))
+            Doubts.Add($"a replicant is changing, so an earlier page may have shown it from {site}. List again");
+        return isListed != false;
     }
 
     private void NoteShown(string by, Replicas replicas, Keys keys)

@@ -57,6 +57,18 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
     /// <summary>The target of the next page; null for none. Until the page has ended, that of a page which may be empty.</summary>
     public string? Next => _sites.IsEmpty ? TargetAhead() : _next;
 
+    /// <summary>The header in which the service has the token of a next page; null where none was seen.</summary>
+    public string? TokenHeader { get; init; }
+
+    /// <summary>Whether the service may page by such tokens, although no site's list is long enough to show one.</summary>
+    public bool MayHaveTokens { get; init; }
+
+    /// <summary>What stands in <see cref="TokenHeader"/>; null for nothing.</summary>
+    public string? NextToken => TokenHeader is { } header && Next is { } target ? ListQuery.TokenOf(target, header) : null;
+
+    /// <summary>Whether the first site's token leads to nothing that this page or <see cref="NextToken"/> does not.</summary>
+    public bool ReplacesToken => NextToken is not null || (!_sites.IsEmpty && _sites[0].FirstPageCount == query.Limit);
+
     /// <summary>The number of elements on all pages; null when it is not known.</summary>
     public long? Total { get; private set; }
 
@@ -86,7 +98,8 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
 
     /// <summary>Whether <see cref="Edits"/> may change a member of the frame.</summary>
     public static bool MayEdit(string member) =>
-        NextUrl.MayBeIn(member) || PageNumbers.Of(member) != PageNumber.None || PageNumbers.IsContainer(member);
+        NextUrl.MayBeIn(member) || PageNumbers.Of(member) != PageNumber.None || PageNumbers.IsContainer(member)
+        || MemberNames.IsCount(member);
 
     /// <summary>What the frame says of this page instead of one site's.</summary>
     /// <param name="urlOf">Gives the URL of a target.</param>
@@ -103,6 +116,7 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
 
         using var frame = FrameWriter.Parse(_sites[0].Frame);
         if (frame.RootElement.ValueKind == JsonValueKind.Object) AddNumbers(frame.RootElement, [], edits);
+        AddOtherCounts(edits);
         if ((UrlPlace.IsEmpty ? NextUrl.PlaceIn([.. _sites.Select(static site => site.Frame)]) : UrlPlace) is { } place)
             AddNextLink(place, urlOf, edits);
         return edits;
@@ -179,6 +193,22 @@ internal sealed class JoinedPage(ListQuery query, ListProfile lists)
             // A first page has the same number at every site.
             if (number != PageNumber.Page || query.Position is not null || !query.IsFirstPage) edits.Add(new FrameEdit(path, value));
         }
+    }
+
+    // Where no profile names the counts, any other would be one site's. A later page lacks the numbers of sites that are done.
+    private void AddOtherCounts(List<FrameEdit> edits)
+    {
+        if (lists.Counts != ListProfile.Conventions.Counts || query.HasPlaces) return;
+        foreach (var path in PageNumbers.MembersOf(_sites[0].Frame).Where(static path => MemberNames.IsCount(path[^1])))
+        {
+            if (SumOf(path) is not { } sum || IsTaken(path)) continue;
+            var countsElements = _sites.All(site => ElementFields.NumberAt(site.Frame, path.AsSpan()) == site.FirstPageCount);
+            var value = !countsElements ? sum : MemberNames.IsTotal(path[^1]) ? Math.Max(0, sum - _dropped) : _count;
+            edits.Add(new FrameEdit(path, value.ToString(CultureInfo.InvariantCulture)));
+        }
+
+        bool IsTaken(ImmutableArray<string> path) => edits.Exists(edit => edit.Path.SequenceEqual(path))
+            || lists.OfOneSite.Any(field => field.Segments.SequenceEqual(path));
     }
 
     // Without a size, the page is the sites' pages together.

@@ -24,8 +24,7 @@ internal static class ListHeaders
     {
         var headers = bodies[0].Headers.Span;
         var fields = new FieldLines().AddEncoded(
-            HeaderLines.Where(headers, static name =>
-                !OfOneResponse.Contains(name.ToLowerInvariant()) && NumberOf(name) == PageNumber.None && !IsRevision(name)));
+            HeaderLines.Where(headers, name => !IsOfOneResponse(name) && !(page is { ReplacesToken: true } && IsOfToken(name))));
         if (page is null) return fields;
         foreach (var name in HeaderLines.Names(headers).Distinct())
         {
@@ -33,6 +32,7 @@ internal static class ListHeaders
         }
 
         if (page.Next is not { } next) return fields;
+        if (page.NextToken is { } token) fields.Add(Encoding.ASCII.GetBytes(page.TokenHeader!), token);
 
         // In the form of the service's own links: some clients resolve no path, and others take no host.
         var url = page.LinksArePaths ? request.Prefix + next : UrlOf(request, next);
@@ -40,9 +40,12 @@ internal static class ListHeaders
     }
 
     /// <summary>The header in which a site's response has the token of its next page; null for none.</summary>
-    public static string? TokenHeaderOf(HeldBody body) => HeaderLines.Names(body.Headers.Span).FirstOrDefault(name =>
-        ListSigns.Plain(name) is var plain && Array.Exists(OfTokens, word => plain.EndsWith(word, StringComparison.Ordinal))
-        && body.Header(name).Length > 0);
+    public static string? TokenHeaderOf(HeldBody? body) =>
+        body is null ? null : HeaderLines.Names(body.Headers.Span).FirstOrDefault(name => IsOfToken(name) && body.Header(name).Length > 0);
+
+    /// <summary>Whether a text is the name of such a header.</summary>
+    public static bool IsOfToken(string name) => name.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_')
+        && ListSigns.Plain(name) is var plain && Array.Exists(OfTokens, word => plain.EndsWith(word, StringComparison.Ordinal));
 
     /// <summary>The URL by which the client reaches a target, as a service would write it that is told the client's address.</summary>
     public static string UrlOf(in PlannedRequest request, string target)
@@ -56,6 +59,9 @@ internal static class ListHeaders
 
         string Told(string name) => HeaderLines.ValueOf(address.Written, name).Split(',')[0].Trim();
     }
+
+    private static bool IsOfOneResponse(string header) =>
+        OfOneResponse.Contains(header.ToLowerInvariant()) || NumberOf(header) != PageNumber.None || IsRevision(header);
 
     // A client would wait for changes after that revision, at sites that count others.
     private static bool IsRevision(string header) => FrameWriter.IsRevision(header)

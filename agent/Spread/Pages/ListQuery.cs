@@ -16,6 +16,9 @@ public sealed record SortKey(ImmutableArray<string> Field, bool Falls);
 /// <summary>What a request for a list asks for, and what each site is asked for it.</summary>
 public sealed class ListQuery
 {
+    // Begins a continuation that stands in the place of a service's token. The header's name, a tilde and the continuation follow.
+    private const string TokenPrefix = "cheops-in-";
+
     private readonly ListProfile _lists;
     private readonly string _path;
     private readonly string[] _parameters;
@@ -37,7 +40,7 @@ public sealed class ListQuery
         foreach (var text in _parameters)
         {
             var parameter = QueryParameter.Of(text);
-            if (TryTakeLimit(parameter) || TryTakePosition(parameter)) continue;
+            if (TryTakeWindow(parameter)) continue;
             if (parameter.IsSitesPosition(lists)) SitesPosition = text;
             if (TryTakeAfter(parameter)) continue;
             NoteConventions(parameter);
@@ -122,6 +125,16 @@ public sealed class ListQuery
     /// <summary>Whether the request has a limit, or a parameter that is one in some services.</summary>
     public bool MayHaveLimit => Limit is not null || _others.Any(static one => one.Name == "size");
 
+    /// <summary>The header from which the client has its continuation; null if it has followed a link, or has none.</summary>
+    public string? TokenHeader { get; private set; }
+
+    /// <summary>Whether the request has parameters that may choose among the elements.</summary>
+    public bool MayFilter => !_others.IsEmpty;
+
+    /// <summary>The parameters with a number that may be an offset by its size, and whose meaning is not known.</summary>
+    public IEnumerable<string> UnknownNumbers => _others.Select(static one => QueryParameter.Of(one.Text))
+        .Where(static parameter => parameter.IsUnknownNumber).Select(static parameter => parameter.Name).Distinct();
+
     /// <summary>Whether the request asks for a descending order.</summary>
     public bool IsDescending { get; private set; }
 
@@ -181,6 +194,17 @@ public sealed class ListQuery
         .Select(static one => one.Text).Concat(Limit is null ? [] : [$"{Encode(_limitName)}=1"])
         .Append($"{PossibleOffset}={Text(number)}"));
 
+    /// <summary>The query for a few elements, with another number in one of <see cref="UnknownNumbers"/>.</summary>
+    public string QueryTrying(string name, int number) => string.Join('&', _others.Where(one => one.Name != name)
+        .Select(static one => QueryParameter.Of(one.Text).IsSize ? $"{Encode(one.Name)}=2" : one.Text)
+        .Concat(Limit is null ? [] : [$"{Encode(_limitName)}=2"]).Append($"{Encode(name)}={Text(number)}"));
+
+    /// <summary>
+    /// The continuation of a target as a header's token; null if it has none. It is known again in whichever parameter it comes back.
+    /// </summary>
+    public static string? TokenOf(string target, string header) =>
+        target.Split($"{ContinuationName}=") is [_, .., var word] ? $"{TokenPrefix}{header}~{word}" : null;
+
     /// <summary>The same request without <see cref="SitesPosition"/>.</summary>
     public ListQuery WithoutSitesPosition() => new(Join(_path, _parameters.Where(text => text != SitesPosition)), _lists);
 
@@ -228,6 +252,17 @@ public sealed class ListQuery
         var parameters = _others.Select(one => one.Text);
         if (Limit is { } most) parameters = parameters.Append(string.Create(CultureInfo.InvariantCulture, $"{_limitName}={most}"));
         return Join(_path, parameters.Append($"{_lists.Next?.Parameter ?? ContinuationName}={Encode(continuation)}"));
+    }
+
+    private bool TryTakeWindow(QueryParameter parameter) =>
+        TryTakeToken(parameter) || TryTakeLimit(parameter) || TryTakePosition(parameter);
+
+    private bool TryTakeToken(QueryParameter parameter)
+    {
+        if (_lists.Next is not null || !parameter.Value.StartsWith(TokenPrefix, StringComparison.Ordinal)) return false;
+        if (parameter.Value[TokenPrefix.Length..].Split('~') is not [var header, var word] || !ListHeaders.IsOfToken(header)) return false;
+        (TokenHeader, From) = (header, word);
+        return true;
     }
 
     // A limit of 0 means no limit, and is passed on as it is.

@@ -4,6 +4,7 @@ using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Asking;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Pages;
@@ -47,6 +48,38 @@ internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest reques
         return await SurveyAsync(new ListPlace(site), HeldBody.Of(asked.Call)) is { Verdict: ListVerdict.List } survey ? survey : null;
     }
 
+    /// <summary>Whether a member is named as the elements commonly are, or after the path.</summary>
+    public bool IsLikely(string member) => _signs.Likely.Contains(member);
+
+    /// <summary>Asks a site for a small document beside the list; empty where it gives none.</summary>
+    public async Task<ReadOnlyMemory<byte>> ReadAsync(string site, string path)
+    {
+        using var asked = new AskedSite(site, await siteClient.AskAsync(request, site, Beside(path)));
+        if (!asked.Has) return default;
+        try
+        {
+            var body = HeldBody.Of(asked.Call);
+            await body.FillAsync(Bounds.ListFrameSizeMax);
+            return body.HasEnded ? body.Held : default;
+        }
+        catch (IOException)
+        {
+            return default;
+        }
+    }
+
+    /// <summary>Whether a site's service shows no resource at a path.</summary>
+    public async Task<bool> LacksAsync(string site, string path)
+    {
+        using var asked = new AskedSite(site, await siteClient.AskAsync(request, site, Beside(path)));
+        return !asked.Has;
+    }
+
+    /// <summary>Asks a site for the first page of its list, as it was at <paramref name="version"/> if that is not empty.</summary>
+    /// <exception cref="IOException">It was not got.</exception>
+    public Task<HeldBody> BeginAsync(string site, string version) => AskAsync(
+        site, For(Lists.Next is null ? query.TargetWith(query.QueryAt(null, query.Limit)) : query.TargetFor("", query.Limit, version)));
+
     /// <summary>Asks a site that has answered for its next page.</summary>
     /// <exception cref="IOException">It was not got.</exception>
     public async ValueTask<BodySource> FollowAsync(ListPlace place)
@@ -81,6 +114,8 @@ internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest reques
 
     // Every other site is asked for marks, whatever its last heartbeat said. Agents without replicants pass the response on unread.
     private Question For(string target) => new(Encoding.ASCII.GetBytes(target)) { Accept = _accept, Shared = true };
+
+    private static Question Beside(string path) => new(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Timeouts.ListHeadsMs };
 
     private async Task<HeldBody> AskAsync(string site, Question question)
     {

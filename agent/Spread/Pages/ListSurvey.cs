@@ -47,6 +47,12 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
     /// <summary>What identifies the first element; null for none.</summary>
     public string? First { get; private set; }
 
+    /// <summary>What identifies the second element; null for none.</summary>
+    public string? Second { get; private set; }
+
+    /// <summary>The first element, if it has no id; else empty.</summary>
+    public byte[] FirstElement { get; private set; } = [];
+
     /// <summary>The first element's id; null when it has none.</summary>
     public string? FirstId { get; private set; }
 
@@ -156,6 +162,15 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
             : "its elements are not in the expected member";
     }
 
+    private void Note(SiteList list)
+    {
+        HasOnlyNames &= list.Element.Span[0] == '"';
+        if (++Count == 2) Second = list.Identity();
+        if (Count > 1) return;
+        (First, FirstId, HasCells) = (list.Identity(), list.Id(), IsRow(list.Element.Span));
+        if (FirstId is null) FirstElement = list.Element.ToArray();
+    }
+
     private async Task<AnswerReader> ReadAsync(ListProfile lists, ResourceProfile? resource, int sizeMax)
     {
         body.Rewind(holds: true);
@@ -166,8 +181,7 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
             await list.PeekAsync();
             while (list.HasElement)
             {
-                if (Count++ == 0) (First, FirstId, HasCells) = (list.Identity(), list.Id(), IsRow(list.Element.Span));
-                HasOnlyNames &= list.Element.Span[0] == '"';
+                Note(list);
                 HasMarker |= marker.Length > 0 && (list.Id() == marker || (Count == 1 && First == place.After));
                 if (!body.HasEnded && body.Held.Length > sizeMax) return list.Reader;
                 list.Shown();

@@ -56,16 +56,18 @@ public static class NextUrl
         var value = place.IsEmpty ? null : ValueAt(frame, place);
         var flag = PageNumbers.MembersOf(frame).Find(static path => PageNumbers.Of(path[^1]) == PageNumber.HasMore);
         var more = flag.IsDefault ? null : ElementFields.Read(frame, flag.AsSpan(), out _);
+        var header = ListHeaders.TokenHeaderOf(body);
         if ((LinkField.QueryOf(value) ?? LinkField.NextQuery(links)) is { } query)
         {
             if (LinkField.QueryOf(value) is null) place = [];
-            return new NextOfPage { Query = query, Place = place, HasLinks = true, IsPath = link is ['/', ..] };
+            return new NextOfPage { Query = query, Place = place, HasLinks = true, IsPath = link is ['/', ..], TokenHeader = header };
         }
 
         return new NextOfPage
         {
             Word = more == "false" ? "" : value is not null ? string.Join('.', place)
                 : link is not null ? "Link" : more == "true" ? flag[^1] : "",
+            TokenHeader = header,
             IsLast = !place.IsEmpty || more == "false",
             HasLinks = value is null && !place.IsEmpty && !IsForWords(place),
         };
@@ -124,6 +126,9 @@ internal sealed record NextOfPage
 
     /// <summary>The member that announces a next page in another way than by a URL with a query; empty for none.</summary>
     public string Word { get; init; } = "";
+
+    /// <summary>The header with a token for the next page; null for none.</summary>
+    public string? TokenHeader { get; init; }
 
     /// <summary>Whether it has a member that would announce a next page.</summary>
     public bool IsLast { get; init; }

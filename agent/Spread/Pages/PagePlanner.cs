@@ -16,7 +16,7 @@ internal delegate ValueTask<ListSurvey?> ProbeAsync(string site, string query);
 /// <param name="surveys">The sites' responses that are lists.</param>
 /// <remarks>
 /// Pages by offset or number shift when a site goes down or returns between them. A position after the last element's time or key needs
-/// <c>sort</c> in the profile, or later pages may miss or repeat elements. A token in a header is not followed.
+/// <c>sort</c> in the profile, or later pages may miss or repeat elements. A site's token in a header is not followed.
 /// </remarks>
 internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey[] surveys, ProbeAsync probe)
 {
@@ -74,6 +74,8 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
             UrlPlace = links.Place,
             SampleQuery = links.SampleQuery,
             LinksArePaths = links.ArePaths,
+            TokenHeader = TokenHeaderIn(seen),
+            MayHaveTokens = await MayHaveTokensAsync(largest, seen),
             IsOfNames = isOfNames,
             ReadsAll = isOfNames || (mayShare && !query.HasPlaces && IsSmall(size)),
             IsById = limit is not null && !links.AreCertain && MayBeSortedByIds(),
@@ -122,6 +124,18 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
             Place: Array.Find(seen, static next => next.Query is not null && !next.Place.IsEmpty)?.Place ?? [],
             SampleQuery: Array.Find(seen, static next => next.Query is not null)?.Query ?? "",
             ArePaths: seen.Any(static next => next.IsPath));
+    }
+
+    private string? TokenHeaderIn(NextOfPage[] seen) =>
+        query.TokenHeader ?? Array.Find(seen, static next => next.TokenHeader is not null)?.TokenHeader;
+
+    // A client that waits for a token takes a page without one for the last. Only a site with two elements shows whether there are any.
+    private async ValueTask<bool> MayHaveTokensAsync(ListSurvey largest, NextOfPage[] seen)
+    {
+        if (query is not { Limit: { } limit, PositionName: "", IsFirstPage: true } || largest is not { Count: 1, Name: "" }) return false;
+        if (surveys.Sum(static survey => survey.Count) <= limit || PageNumbers.TotalIn(largest.Body) is not null) return false;
+        if (TokenHeaderIn(seen) is not null || seen.Any(static next => next.HasLinks)) return false;
+        return limit > 1 || await probe(largest.Place.Site, query.QueryAt(null, 2)) is not { Count: > 1 };
     }
 
     // The size of the service's own pages; null when that is not known.

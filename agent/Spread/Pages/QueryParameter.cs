@@ -18,6 +18,9 @@ internal readonly record struct QueryParameter(string Name, string Value)
     private static readonly string[] Cursors =
         ["cursor", "pagecursor", "startcursor", "nextcursor", "pagetoken", "nexttoken", "continuationtoken", "skiptoken", "bookmark"];
 
+    private static readonly string[] Sizes =
+        ["size", "count", "max", "n", "num", "rows", "take", "top", "length", "maxresults", "maxitems", "maxcount", "hitsperpage"];
+
     private static readonly string[] Positions = ["page", "pagenum", "pagenumber", "currentpage", "offset", "pageoffset"];
 
     /// <summary>The value, where it has only digits; else null.</summary>
@@ -31,6 +34,12 @@ internal readonly record struct QueryParameter(string Name, string Value)
 
     /// <summary>Whether it is an offset in some services, and a filter in others.</summary>
     public bool MayBeOffset => Starts.Contains(Name) && Number is > 0 and < SecondsOfTimesMin;
+
+    /// <summary>Whether it is the size of a page in some services.</summary>
+    public bool IsSize => Number > 0 && Sizes.Contains(ListSigns.Plain(Name));
+
+    /// <summary>Whether it has a number that an offset could have.</summary>
+    public bool IsUnknownNumber => Number is > 0 and < SecondsOfTimesMin && !IsSize;
 
     public bool AsksForDescending =>
         Value != "false" && $"{Name}={Value}".Split('=', ':', ',', ' ').Any(static word => word is "desc" or "descending");

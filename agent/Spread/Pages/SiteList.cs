@@ -35,6 +35,9 @@ internal interface IListed
 /// </summary>
 internal sealed class SiteList : IListed
 {
+    /// <summary>Largest page that is compared as a whole with the page before it.</summary>
+    private const int PageComparedSizeMax = 1024 * 1024;
+
     private readonly ListProfile _lists;
     private readonly ResourceProfile? _resource;
     private readonly ImmutableArray<string> _prefix;
@@ -46,11 +49,12 @@ internal sealed class SiteList : IListed
     private int _skip;
     private string _after;
     private bool _hasVersion;
-    private readonly bool _isFromStart;
     private byte[]? _firstFrame;
     private string? _firstName;
     private string? _firstOfPage;
-    private byte[] _firstElement = [];
+    private PageDigest _page;
+    private PageDigest _pageBefore;
+    private HeldBody? _guessed;
     private HashSet<UInt128>? _ofFirstPage;
     private int _inPage;
     private string _beginsAfter = "";
@@ -68,7 +72,7 @@ internal sealed class SiteList : IListed
         (_skip, _after) = (place.Skipped, place.After);
         _prefix = lists.Table is { } table ? [table.Resource] : [];
         Reader = new AnswerReader(lists.Elements);
-        _isFromStart = !place.HasBegun;
+        IsFromStart = !place.HasBegun;
         StatedTotal = PageNumbers.TotalIn(answer as HeldBody);
         NoteMarker();
     }
@@ -90,6 +94,9 @@ internal sealed class SiteList : IListed
 
     /// <summary>Finds the site's next page where no profile has <c>next</c>; null when only this page is read.</summary>
     public SitePages? Pages { get; init; }
+
+    /// <summary>Is told why the list may miss or repeat elements.</summary>
+    public Action<string>? Warn { get; init; }
 
     /// <summary>The limit that the site was asked with; null for none.</summary>
     public int? Limit { get; init; }
@@ -115,8 +122,11 @@ internal sealed class SiteList : IListed
     /// <summary>The number of elements on all pages that the first response's headers state; null for none.</summary>
     public long? StatedTotal { get; }
 
+    /// <summary>Whether no earlier page has shown anything of the site.</summary>
+    public bool IsFromStart { get; }
+
     /// <summary>Whether every element of the site's list has passed.</summary>
-    public bool IsReadToEnd => _isFromStart && !HasElement && (Place.IsDone || (IsAtEnd && Pages is { IsDoubtful: true }));
+    public bool IsReadToEnd => IsFromStart && !HasElement && (Place.IsDone || (IsAtEnd && Pages is { IsDoubtful: true }));
 
     /// <summary>Whether elements are rows of a table.</summary>
     public bool IsTable => _lists.Table is { } table && Name == table.Rows;
@@ -145,9 +155,22 @@ internal sealed class SiteList : IListed
             var isElement = await TryReadAsync();
             if (!_hasVersion) NoteVersion();
             if (!isElement) End();
-            else if (IsRepeated()) EndList();
+            else if (BeginsLikePageBefore() && await IsRepeatedAsync()) EndList();
             else if (RepeatsWholeList()) _passed++;
             else if (!IsPassedOver()) HasElement = true;
+        }
+    }
+
+    /// <summary>Visits the elements of a body that is at hand, as far as it has any, and at most <paramref name="countMax"/>.</summary>
+    public async ValueTask ForEachAsync(int countMax, Func<SiteList, ValueTask> visit)
+    {
+        try
+        {
+            for (var count = 0; count < countMax && await TryReadAsync(); count++) await visit(this);
+        }
+        catch (IOException)
+        {
+            // Only the beginning of a long body is at hand.
         }
     }
 
@@ -169,7 +192,10 @@ internal sealed class SiteList : IListed
             _answer = await follow(Place);
             (_piece, _at, _passed, _inPage, _skip, _after) = (default, 0, 0, 0, Place.Skipped, "");
             Reader = new AnswerReader(_lists.Elements);
-            IsAtEnd = false;
+            (IsAtEnd, _pageBefore, _page) = (false, _page, default);
+            _guessed = Pages is { IsGuess: true } ? _answer as HeldBody : null;
+            if (_guessed is not null) await _guessed.FillAsync(PageComparedSizeMax);
+            if (_guessed is { HasEnded: false }) _guessed = null;
             NoteMarker();
             await PeekAsync();
         }
@@ -212,6 +238,7 @@ internal sealed class SiteList : IListed
                 string? mark = null;
                 Element = _answer is HeldBody { IsMarked: true } ? ReplicaMarks.Unwrap(Reader.Element, out mark) : Reader.Element;
                 Mark = mark;
+                if (Pages is { MayGuess: true }) _page = _page.With(this);
                 return true;
             }
 
@@ -225,21 +252,47 @@ internal sealed class SiteList : IListed
         }
     }
 
-    // A service that ignores the position, or takes a page past the end for the last, gives the same page again.
-    private bool IsRepeated()
+    private bool BeginsLikePageBefore()
     {
         if (_inPage > 1 || (Pages is null && _lists.Next is not { IsMarker: true })) return false;
-        var (before, earlier) = (_firstOfPage, _firstElement);
-        (_firstOfPage, _firstElement) = (Identity(), Pages is null ? [] : Element.ToArray());
+        var before = _firstOfPage;
+        _firstOfPage = Identity();
         if (_isUnlimited) Place = Place with { After = Id() ?? "" };
-        if (Pages is not { IsGuess: true } || _skip > 0 || before != _firstOfPage) return false;
+        return Pages is { IsGuess: true } && _skip == 0 && before == _firstOfPage;
+    }
 
-        // The elements of a list across parents may have equal ids.
-        if (!Pages.IsShortOfTotal) return true;
-        return Element.Span.SequenceEqual(earlier)
-            ? throw new NotJoinedException($"{Site} has more elements, but its next page repeats the previous one. "
-                + "Ask for a page that holds all elements, or name one site")
-            : false;
+    // A service that ignores the position, or takes a page past the end for the last, gives the same page again. But the elements of a
+    // list across parents may have equal ids, and those of a repeated page may have changed meanwhile.
+    private async ValueTask<bool> IsRepeatedAsync()
+    {
+        if (Pages!.HasReachedTotal) return true;
+        var page = await DigestOfGuessedAsync();
+        if (page == _pageBefore)
+        {
+            return !Pages.IsShortOfTotal ? true : throw new NotJoinedException(
+                $"{Site} has more elements, but its next page repeats the previous one. "
+                + "Ask for a page that holds all elements, or name one site");
+        }
+
+        var hasOtherIds = page is { } known && known.Ids != _pageBefore.Ids;
+        if (page?.BeginsLike(_pageBefore) == false && (hasOtherIds || _lists.NamesPosition)) return false;
+        var goesOn = hasOtherIds || Pages.IsShortOfTotal;
+        Warn?.Invoke($"two pages from {Site} begin with the same id, so this list may {(goesOn ? "repeat" : "miss")} elements. "
+            + $"Ask for a page that holds all elements, or name one site in the scope{Pages.AdviceOnPosition}");
+        return !goesOn;
+    }
+
+    // Null for a page that is too large to be held.
+    private async ValueTask<PageDigest?> DigestOfGuessedAsync()
+    {
+        if (_guessed is null) return null;
+        var digest = default(PageDigest);
+        await new SiteList(new ListPlace(Site), _guessed.Copy(), _lists, _resource, mayBeCut: false).ForEachAsync(int.MaxValue, list =>
+        {
+            digest = digest.With(list);
+            return default;
+        });
+        return digest;
     }
 
     // A service may return its whole list, and still link to a second page that repeats a part of it. Gitea does so without 'page'.

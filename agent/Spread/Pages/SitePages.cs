@@ -44,6 +44,17 @@ internal sealed class SitePages(ListQuery query, bool hasLinks)
     /// <summary>Whether the site has stated more elements than its pages have had so far.</summary>
     public bool IsShortOfTotal { get; private set; }
 
+    /// <summary>Whether the site has stated a total, and its pages have had as many elements.</summary>
+    public bool HasReachedTotal { get; private set; }
+
+    /// <summary>Whether any page may be asked for by a computed position.</summary>
+    public bool MayGuess => query.PositionName.Length > 0;
+
+    /// <summary>The end of a sentence that says how a profile confirms the position's parameter; empty where none is used.</summary>
+    public string AdviceOnPosition => !MayGuess ? ""
+        : $". If the service pages by it, put \"lists\": {{\"{(query.IsByPage ? "page" : "offset")}\": \"{query.PositionName}\"}} "
+            + "into a profile";
+
     /// <summary>Whether a status says that the page that was guessed does not exist.</summary>
     public bool IsPastEnd(int status) => IsGuess && (status is 404 or 416 || (status is 400 or 422 && query.IsByPage));
 
@@ -53,7 +64,8 @@ internal sealed class SitePages(ListQuery query, bool hasLinks)
     {
         _pages++;
         _received += count;
-        (IsGuess, IsDoubtful, IsShortOfTotal) = (false, false, PageNumbers.TotalOf(frame, body) > _received);
+        var total = PageNumbers.TotalOf(frame, body);
+        (IsGuess, IsDoubtful, IsShortOfTotal, HasReachedTotal) = (false, false, total > _received, total <= _received);
         var next = NextUrl.Of(frame, body);
         _hasLinks |= next.HasLinks;
         if (next.Query is { } linked)
@@ -64,9 +76,8 @@ internal sealed class SitePages(ListQuery query, bool hasLinks)
             return new ListPlace(site) { From = linked };
         }
 
-        if (next.Word.Length > 0 && query.PositionName.Length == 0) throw NextUrl.Unknown(site, next.Word);
-
         var isFull = count == _limit;
+        RequireKnownWay(site, next, isFull);
         var mayHaveMore = next.Word.Length > 0 || (!_hasLinks && !next.IsLast && (isFull || MayBeCut(frame, body)));
         if (count == 0 || !mayHaveMore) return new ListPlace(site) { IsDone = true };
         (IsGuess, IsDoubtful) = (true, !isFull && next.Word.Length == 0);
@@ -74,6 +85,14 @@ internal sealed class SitePages(ListQuery query, bool hasLinks)
             return new ListPlace(site) { From = query.QueryAt(query.Start + (query.IsByPage ? _pages : _received), query.Limit) };
         _limit = (int)Math.Min(4L * count, int.MaxValue);
         return new ListPlace(site) { From = query.QueryAt(null, _limit), Skipped = count };
+    }
+
+    // A token in a header is never sent back. After a full page, a larger limit leads on. The client hears of a first page's token.
+    private void RequireKnownWay(string site, NextOfPage next, bool isFull)
+    {
+        if (query.PositionName.Length > 0) return;
+        if (next.Word.Length > 0) throw NextUrl.Unknown(site, next.Word);
+        if (next.TokenHeader is { } header && !isFull && _pages > 1) throw NextUrl.Unknown(site, header);
     }
 
     // Without a limit, page N of all sites is their pages N together, and none has a next one.

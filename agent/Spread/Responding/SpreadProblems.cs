@@ -106,6 +106,16 @@ internal static class SpreadProblems
         RetrySafe = true,
     };
 
+    public static Problem SavesJoinedList(string detail) => new()
+    {
+        Kind = "joined-list-saved",
+        Title = "A joined list cannot be saved",
+        Status = 422,
+        Detail = detail,
+        Stage = Stage.Plan,
+        RetrySafe = true,
+    };
+
     public static Problem OfList(IOException failure) => failure switch
     {
         NotJoinedException => NotJoined(failure.Message),

@@ -26,6 +26,9 @@ public abstract class ListingSites : IAsyncLifetime
             "shop": { "lists": { "elements": "orders" },
                       "resources": { "orders": { "collection": "/v1/orders", "naturalKey": "name" },
                                      "searches": { "collection": "/v1/find", "visibility": "none" } } },
+            "told": { "lists": { "ofOneSite": ["rev", "meta.state"], "offset": "first" }, "ofEverySite": ["/v1/flows"] },
+            "editor": { "resources": { "all": { "collection": "/flows", "items": "none", "revision": { "field": "stamp" } },
+                                       "notes": { "collection": "/notes" } } },
             "pools": { "resources": { "pools": { "collection": "/pools", "id": "pool.name", "idChosenBy": "client",
                 "divisible": "pool.size" } } } } }
         """u8.ToArray(),
@@ -68,6 +71,24 @@ public abstract class ListingSites : IAsyncLifetime
     private protected static string? NextOf(Asked answer) =>
         ((string?)(JsonNode.Parse(answer.Content) as JsonObject)?["next"] ?? answer.Field("Link")?.Split('<', '>')[1]) is { } url
             ? new Uri(new Uri("http://here"), url).PathAndQuery : null;
+
+    private protected static string WarningsIn(Asked answer)
+    {
+        Assert.True(Status(answer) == 200, answer.ToString());
+        return string.Join('\n', answer.Head.Split("\r\n").Where(line => line.StartsWith("Warning:", StringComparison.Ordinal)))
+            .Replace("\\\"", "\"", StringComparison.Ordinal);
+    }
+
+    // A response of null is 404.
+    private protected void AllAnswer(string service, Func<string, string, string?> bodyOf)
+    {
+        foreach (var name in Names)
+        {
+            Sites[name].Services[service] = asked => Task.FromResult<string?>(bodyOf(name, asked.FirstLine.Split(' ')[1]) is { } body
+                ? SimulatedSites.Answer(200, body.Replace("SITE", name, StringComparison.Ordinal), Json)
+                : SimulatedSites.Answer(404, "{}", Json));
+        }
+    }
 
     private protected Task<Asked> GetAsync(
         string target, string service = "items", string at = "Site1", string scope = "everywhere") =>

@@ -81,6 +81,45 @@ public sealed class SharedElementsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_replica_of_which_no_record_knows_yet_is_not_listed_twice_in_silence()
+    {
+        _clusters["Site1"].Fault = Fault.OnCreates(503);
+        Assert.Equal(201, Status(await AskAsync("Site2", "POST", Pods, "Scope: Site1 & Site2\r\n" + Json, Pod("late"))));
+        var before = await AskAsync("Site2", "GET", Pods, "Scope: everywhere\r\n");
+        Assert.DoesNotContain("twice", before.Head, StringComparison.Ordinal);
+        _clusters["Site1"].Create(Pods, Pod("late"));
+        foreach (var at in Names)
+        {
+            var answer = await AskAsync(at, "GET", Pods, "Scope: everywhere\r\n");
+            Assert.Contains("may be coming to Site1", answer.Head, StringComparison.Ordinal);
+        }
+    }
+
+    [Theory]
+    [InlineData("Site2")]
+    [InlineData("Site1 Site2")]
+    public async Task Pages_have_a_replicant_once_at_whichever_sites_a_filter_selects_it(string selected)
+    {
+        const string Label = """{"metadata":{"labels":{"a":"b"}}}""";
+        foreach (var cluster in _clusters.Values) cluster.Patch($"{Pods}/own", Label);
+        foreach (var site in selected.Split(' ')) _clusters[site].Patch($"{Pods}/kept", Label);
+        foreach (var at in Names)
+        {
+            var seen = new List<string>();
+            for (var next = ""; next is not null && seen.Count < 9;)
+            {
+                var answer = await AskAsync(at, "GET", $"{Pods}?labelSelector=a%3Db&limit=1&continue={next}", "Scope: everywhere\r\n");
+                var list = JsonNode.Parse(answer.Content)!;
+                Assert.Null(answer.Field("Warning"));
+                seen.AddRange(list["items"]!.AsArray().Select(pod => (string)pod!["metadata"]!["name"]!));
+                next = (string?)list["metadata"]!["continue"];
+            }
+
+            Assert.Equal(["kept", "own", "own", "own"], seen.Order(StringComparer.Ordinal));
+        }
+    }
+
+    [Fact]
     public async Task A_watch_tells_what_changes_of_a_replicant_once()
     {
         var version = (string?)JsonNode.Parse((await AskAsync("Site2", "GET", Pods, "Scope: everywhere\r\n"))
