@@ -74,14 +74,19 @@ internal static class ObservedLinks
         create is { IsCreate: true, HasPath: true, Method: "POST", LocalId.Length: >= TellingLengthMin }
         && !ValuesIn(create.Sent).Any(sent => sent.Value == create.LocalId);
 
-    // The item's path may have nothing in common with its collection's. A read then shows the create's id in the same field.
+    // The item's path may have nothing in common with its collection's.
     private static (string, string, bool)? BySentId(Observation create, IEnumerable<Observation> later) =>
         (from id in IdsIn(create.Sent)
          from write in later
-         where write is { IsCreate: false, Kind: null } && write.Item.EndsWith($"/{id.Value}", StringComparison.Ordinal)
-             && write.Item.LastIndexOf('/') > 0 && IdsIn(write.Here.Body).Contains(id) && AreNamesShown(create, write.Here.Document)
-             && !create.Earlier.Any(earlier => earlier.Item == write.Item)
-         select ((string, string, bool)?)(write.Item[..write.Item.LastIndexOf('/')], id.Field, true)).FirstOrDefault();
+         let path = write.IsRefused ? write.Path.TrimEnd('/') : write.Item
+         where write is { IsCreate: false, Kind: null } && path.EndsWith($"/{id.Value}", StringComparison.Ordinal)
+             && path.LastIndexOf('/') > 0 && !create.Earlier.Any(earlier => earlier.Item == path) && IsOfCreated(create, id, write)
+         select ((string, string, bool)?)(path[..path.LastIndexOf('/')], id.Field, true)).FirstOrDefault();
+
+    // The agent refuses a write of a resource that it knows by its id alone. Else a read shows the create's id in the same field.
+    private static bool IsOfCreated(Observation create, (string Field, string Value) id, Observation write) => write.IsRefused
+        ? write.Status == 422 && Uri.EscapeDataString(create.MetaId) == id.Value
+        : IdsIn(write.Here.Body).Contains(id) && AreNamesShown(create, write.Here.Document);
 
     // A create that only refers to the item has members of its own.
     private static bool AreNamesShown(Observation create, JsonObject? item) =>

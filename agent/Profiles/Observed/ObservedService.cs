@@ -266,12 +266,16 @@ internal sealed class ObservedService
     // What looked like the item of a collection, such as /indexes/a/settings, is an action once that collection proves to be an item.
     private void RemoveActions()
     {
-        var items = _resources.Select(static kind => ShapeOf(kind.Value!["item"])).ToHashSet();
+        var items = _resources.Select(static kind => ShapeOf(kind.Value!["item"] ?? UsualItemOf(kind.Value))).ToHashSet();
         foreach (var (name, kind) in _resources.ToList())
         {
             if (kind!["about"] is null && ShapeOf(kind["collection"]) is { Length: > 0 } shape && items.Contains(shape))
                 _resources.Remove(name);
         }
+
+        static JsonNode? UsualItemOf(JsonNode kind) => kind["collection"] is { } collection && (kind["items"] ?? kind["about"]) is null
+            ? $"{JsonTree.TextOf(collection).TrimEnd('/')}/{{id}}"
+            : null;
 
         static string ShapeOf(JsonNode? template) => string.Join(
             '/', ObservedPaths.SegmentsOf(JsonTree.TextOf(template)).Select(static one => one is ['{', .., not '+', '}'] ? "{}" : one));

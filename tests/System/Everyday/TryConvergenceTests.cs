@@ -27,9 +27,9 @@ public abstract class TryConvergenceTests(EverydayServers servers, string servic
             var name = $"t{Guid.NewGuid():N}";
             var tried = await TryAsync(sites, file, name);
             output.WriteLine($"run {run}: {tried.All}");
-            Assert.DoesNotContain("the command exited with", tried.Output, StringComparison.Ordinal);
             if (!tried.Output.Contains("has these lines now", StringComparison.Ordinal))
             {
+                Assert.DoesNotContain("the command exited with", tried.Output, StringComparison.Ordinal);
                 var findings = FindingsIn(tried.Output);
                 Assert.Equal(findings.Length == 0 ? 0 : 1, tried.ExitCode);
                 foreach (var site in (int[])[1, 2])

@@ -200,6 +200,24 @@ public class ObservedServiceTests
         Assert.Equal((isItsCreate ? "/config/routes" : "/id", "@id"), (kind.Collection.Text, kind.Id!.Text));
     }
 
+    [Fact]
+    public void A_write_that_is_refused_for_its_unknown_path_shows_that_path()
+    {
+        var create = See("POST", "/config/routes", "{'@id':'a'}", "/config/routes");
+        (create.HasPath, create.MetaId) = (false, "a");
+        var refused = See("PATCH", "/id/a");
+        (refused.IsRefused, refused.Status) = (true, 422);
+        Assert.Equal("/id/{id}", Profile().Resources["routes"].Item.Text);
+    }
+
+    [Fact]
+    public void What_can_be_read_below_an_item_is_no_kind()
+    {
+        See("POST", "/indexes", "{'uid':'a'}", "/indexes/a", "{'uid':'a'}");
+        See("PATCH", "/indexes/a/settings", "{'words':1}", "/indexes/a/settings", "{'words':1}");
+        Assert.Equal(["indexes", "resources"], Profile().Resources.Keys.Order());
+    }
+
     [Theory]
     [InlineData("5696c73a41cf1efb", true)]
     [InlineData("1", false)]
