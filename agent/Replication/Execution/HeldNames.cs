@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Outcomes;
 using Cheops.Agent.Replication.Execution.Senders;
@@ -69,7 +70,7 @@ internal sealed class HeldNames(
             return [];
         }
 
-        if (operation.Replicant.MetaId.Length > 0) return [operation.Replicant.MetaId];
+        if (kind.IdChosenBy == IdChooser.Client && operation.Replicant.MetaId.Length > 0) return [operation.Replicant.MetaId];
         if (!kind.Collection.IsConvention) return [];
         var ids = GivenIds.In(kind, view.Key.Collection, operation.Body);
         return job.Decides ? ids
