@@ -32,6 +32,8 @@ internal sealed class FleetPolicy(
 
     public override bool HasUnlistedSites => true;
 
+    public override bool SendsRequests => false;
+
     public override WritePhases PhasesFrom(WritePhases common) => common
         .Before<ForwardToMember>(new FleetRouting(site, records))
         .Before<Uploads>(admission)

@@ -55,9 +55,7 @@ internal sealed class RecordListValues(ReplicationContext context, LocalInstance
         values.RemoveAll(value => value.Role == ValueRole.Detail && !IsChosen(value));
         if (values.Count == 0) return [];
         var shown = await ReadAsync(write, kind);
-
-        // A fleet's followers get what a read shows, and never the request.
-        var sendsRequest = write.Operation.Operator != Operation.OfFleet;
+        var sendsRequest = write.Policy.SendsRequests;
         if (sendsRequest && shown?.Count <= ValuesMax) write.Operation = write.Operation.WithListValues(shown);
         var source = new ValueSource(sendsRequest, shown);
         return values.Where(value => !source.Had(value) && !source.Sends(value) && !IsChosen(value))
