@@ -107,7 +107,7 @@ internal sealed class Attempts : IDisposable
 
         var index = Index;
         NoteLeft(last);
-        if (_isChange) NoteFailure(outcome);
+        NoteFailure(outcome);
         _step = _decision.Next(outcome);
         if (_kept is not null && Supersedes(outcome, _kept.Call.Outcome, isEarlier: index < _keptIndex)) Drop(ref _kept);
         if (_step.Action != FirstAction.TryNext) return Conclude(last);
@@ -158,6 +158,7 @@ internal sealed class Attempts : IDisposable
 
     private void NoteFailure(AttemptOutcome outcome)
     {
+        if (!_isChange) return;
         if (outcome.Status >= 400 && !_statuses.Contains(outcome.Status)) _statuses.Add(outcome.Status);
         if (outcome is { Kind: AttemptKind.Lost } or { Status: >= 500 }) _doubted.Add(Index);
     }
