@@ -16,7 +16,7 @@ namespace Cheops.Agent.Replication.Fleets;
 /// <remarks>The pipeline asks the protocol only how busy this site is.</remarks>
 internal sealed class FleetPolicy(
     string site, IReplicationProtocol protocol, FleetRecords records, FleetAdmission admission, RefuseLargeDocument size,
-    CommitToFleet commit)
+    CommitToFleet commit, RecordListValues listValues)
     : OperatorPolicy(ReplicationOperator.Fleet, protocol)
 {
     private const string AuthorAlone = "only the author takes a fleet's writes, so no other site can decide one";
@@ -31,8 +31,6 @@ internal sealed class FleetPolicy(
     public override int? ReplicaWaitMs => null;
 
     public override bool HasUnlistedSites => true;
-
-    public override bool SendsRequests => false;
 
     public override WritePhases PhasesFrom(WritePhases common) => common
         .Before<ForwardToMember>(new FleetRouting(site, records))
@@ -63,6 +61,7 @@ internal sealed class FleetPolicy(
         .Without<WarnOfBindings>("no follower gets the scope, and WarnOfUnsharedScope says so")
         .Without<RefuseUnfitRevision>(NoRequestTravels)
         .Without<RecordRevision>(NoRequestTravels)
+        .Replacing(listValues, NoRequestTravels)
         .Without<ChooseOptimism>(NoGroup)
         .Without<RecordReferences>("the copy in the edition records what its numbers name (ReplicaCopier)")
         .Without<PreflightReferences>(FollowersReport)

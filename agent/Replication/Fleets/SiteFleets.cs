@@ -71,7 +71,7 @@ internal sealed class SiteFleets : IEditionComparer
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
         new FleetPolicy(
             _shared.Context.Site, protocol, _records, new(_shared.Instance.Naming), new(_shared.Context, _records),
-            new(_shared.Context, _records, _writes));
+            new(_shared.Context, _records, _writes), new(_shared.Context, _shared.Instance, sendsRequest: false));
 
     /// <inheritdoc/>
     public void Notice(ReplicantRecord record, bool isSuspect)

@@ -125,7 +125,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RecordRevision RecordRevision => new(parts.Context, parts.Instance);
 
-    public RecordListValues RecordListValues => new(parts.Context, parts.Instance);
+    public RecordListValues RecordListValues => new(parts.Context, parts.Instance, sendsRequest: true);
 
     public IWriteStep SpareOwnFields => parts.SpareOwnFields;
 

@@ -17,7 +17,8 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// Records which site-specific values this site's replica has in its lists, for a change that repeats such a list. By them the other sites
 /// tell what the client has written from what it has only read here. Warns of the client's values that they do not get.
 /// </summary>
-internal sealed class RecordListValues(ReplicationContext context, LocalInstance instance) : IWriteStep
+/// <param name="sendsRequest">Whether the other sites get the request. Otherwise they get what a read shows.</param>
+internal sealed class RecordListValues(ReplicationContext context, LocalInstance instance, bool sendsRequest) : IWriteStep
 {
     /// <summary>Most values that are recorded. With more, the other sites take the lists as they were written.</summary>
     private const int ValuesMax = 256;
@@ -55,7 +56,6 @@ internal sealed class RecordListValues(ReplicationContext context, LocalInstance
         values.RemoveAll(value => value.Role == ValueRole.Detail && !IsChosen(value));
         if (values.Count == 0) return [];
         var shown = await ReadAsync(write, kind);
-        var sendsRequest = write.Policy.SendsRequests;
         if (sendsRequest && shown?.Count <= ValuesMax) write.Operation = write.Operation.WithListValues(shown);
         var source = new ValueSource(sendsRequest, shown);
         return values.Where(value => !source.Had(value) && !source.Sends(value) && !IsChosen(value))
