@@ -313,10 +313,19 @@ internal sealed class ObservedService
     {
         var accepted = _requests.FindAll(static write => write is { IsOnlyAccepted: true, Item.Length: > 0 });
         var isFirst = _requests[0].Profile.Resources.Values.All(static kind => kind is { Task: null, Rest: null });
-        if (isFirst && accepted.Find(static write => write.Task is not null)?.Task is { } task)
-            Members["defaults"] = new JsonObject { ["task"] = task.DeepClone() };
-        else
+        if (!isFirst || accepted.Find(static write => write.Task is not null)?.Task is not { } task)
+        {
             accepted.ForEach(NoteTask);
+            return;
+        }
+
+        Members["defaults"] = new JsonObject { ["task"] = task.DeepClone() };
+
+        // Each site numbers its own tasks, so a client that waits for one must not be told of namesakes.
+        var read = JsonTree.TextOf(task["read"]);
+        var tasks = read[..Math.Max(0, read.LastIndexOf('/'))];
+        if (tasks.Length > 0 && Find(tasks) is null && _requests[0].Profile.Resources.Values.All(kind => kind.Collection.Text != tasks))
+            _resources[NameOf(tasks)] = new JsonObject { ["collection"] = tasks, ["visibility"] = "local" };
     }
 
     private void NoteTask(Observation write)

@@ -249,6 +249,7 @@ public class ObservedServiceTests
 
         var task = Profile().Resources["things"].Task;
         Assert.Equal((failure is null ? null : "/v1/jobs/{jobId}", failure), (task?.Path, task?.Failed[0]));
+        Assert.Equal(failure is null ? null : Visibility.Local, Profile().Resources.GetValueOrDefault("jobs")?.Visibility);
         Assert.Equal(failure is null, new ObservedService(_requests).Notes.Exists(note => note.Contains("202", StringComparison.Ordinal)));
     }
 

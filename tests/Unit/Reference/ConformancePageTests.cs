@@ -21,7 +21,7 @@ public sealed class ConformancePageTests
         |---|---|
         | right | Every step did what the scope says |
         | refused | The listed steps got an error, and no site changed. Steps that depend on a refused create are not sent |
-        | warned | The listed steps reached only one site, or showed only one site's part, and a `Warning` said so |
+        | warned | The listed steps reached only one site, or listed a replicant for each site, and a `Warning` said so |
 
         {table.Trim()}
 
@@ -33,8 +33,7 @@ public sealed class ConformancePageTests
         Meilisearch is used through npm's `meilisearch`, and InfluxDB through `influx`. Some applications get a further step:
 
         - *taken name* creates, with `&`, a name that Site2 has already. Site2 must keep its own resource.
-        - *save* reads all flows and saves them unchanged, as Node-RED's editor does. *warned* means that the read had a `Warning`. A client
-          that saves anyway gives one site's flows to the other.
+        - *save* reads all flows and saves them unchanged, as Node-RED's editor does. No site may get another's flows.
 
         | application | resource | action |
         |---|---|---|

@@ -56,7 +56,7 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
 
         if (path is not null) await UseAsync(thing, path, holders);
         if (scope == Replicated && day.HasUniqueNames) await TakeNameAsync(new("second", "blue"));
-        if (day.HasDocument) await SaveAsync();
+        if (day.HasDocument) await ChangeAsync("save", [], held => held, day.SaveAsync);
         await Task.WhenAll(day.ClearAsync(Direct(1)), day.ClearAsync(Direct(2)));
         var verdicts = _steps.GroupBy(step => step.Verdict, step => step.Step).Select(steps => $"{steps.Key}: {string.Join(", ", steps)}");
         return _steps.Count == 0 ? "right" : string.Join("; ", verdicts);
@@ -99,19 +99,6 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
     private Task TakeNameAsync(Thing thing) =>
         ChangeAsync("taken name", [1, 2], held => [.. held, thing], caller => day.CreateAsync(caller, thing));
 
-    // Only a warning that comes with the read can keep a client from saving what is no document.
-    private async Task SaveAsync()
-    {
-        var before = string.Join(" | ", _held.Select(Print));
-        var (caller, error) = await SendAsync(day.SaveAsync);
-        await IsWarnedAsync(caller);
-        var after = string.Join(" | ", (_held = await HeldAsync()).Select(Print));
-        var verdict = after == before ? (error is null ? null : IsHonest(error) ? "refused" : "WRONG")
-            : caller.Responses[0].Fields.ContainsKey("Warning") ? "warned"
-            : "WRONG";
-        Note(verdict, "save", caller, before, after);
-    }
-
     // A check makes at once the verdicts that the sweep would come to.
     private async Task CheckAsync()
     {
@@ -141,10 +128,14 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
         listed.Sort(StringComparer.Ordinal);
         var verdict = error is not null ? (IsHonest(error) ? "refused" : "WRONG")
             : listed.SequenceEqual(names) ? null
-            : await IsWarnedAsync(caller) && listed.SequenceEqual(names.Intersect(listed)) ? "warned"
+            : await IsWarnedAsync(caller) && IsPartOf(listed, held.Select(thing => thing.Name)) ? "warned"
             : "WRONG";
         Note(verdict, "list", caller, string.Join(' ', names), string.Join(' ', listed));
     }
+
+    // A warned list may lack elements, or show a replicant once for each site that has it.
+    private static bool IsPartOf(List<string> listed, IEnumerable<string> held) =>
+        listed.CountBy(name => name).All(name => name.Value <= held.Count(one => one == name.Key));
 
     // Every resource of the day exists. To a read or a deletion "not found" is a result, and a wrong one. A redirection is no error.
     private static bool IsHonest(int? error) => error is 0 or (>= 400 and not 404);
