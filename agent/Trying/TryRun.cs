@@ -69,6 +69,8 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
     {
         var size = seen.Sent.Length + seen.Response.Length + seen.Others.Add(seen.Here).Sum(static read => read.Body.Length);
         var line = LineOf(seen, failure);
+        seen.HasNamesakes = seen is { Method: "GET", Status: 200, IsJoined: false }
+            && line.Warnings.Length > 0 && line.Sites.AsSpan().Count("=200") > 1;
         lock (_gate)
         {
             var fits = _kept.Count < KeptMax && _keptSize + size <= KeptSizeMax;

@@ -84,6 +84,9 @@ internal sealed class Observation
     /// <summary>Whether the sites' responses were joined as a list.</summary>
     public bool IsJoined { get; set; }
 
+    /// <summary>Whether a read was warned of although several sites have shown something, which was not joined.</summary>
+    public bool HasNamesakes { get; set; }
+
     /// <summary>The member that seems to have the elements of a list that could not be joined; else empty.</summary>
     public string ListElements { get; set; } = "";
 

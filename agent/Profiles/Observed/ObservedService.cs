@@ -40,6 +40,7 @@ internal sealed class ObservedService
         }
 
         AddTask();
+        AddSitePaths();
         foreach (var (name, kind) in _resources) NoteSibling(name, JsonTree.TextOf(kind!["collection"]));
 
         // A profile refuses changes at the paths that it leaves out, unless it keeps the conventions for them.
@@ -306,6 +307,15 @@ internal sealed class ObservedService
                 + $"\"{ByConvention}\": {{\"collection\": \"/{{path+}}\", \"item\": \"/{{path+}}/{{id}}\"}} and run this again. "
                 + "'cheops profile show NAME' prints a built-in profile, which you can edit and use instead");
         }
+    }
+
+    private void AddSitePaths()
+    {
+        var known = _requests[0].Profile.OfEverySite.Select(static path => path.Template.Text + (path.IsTree ? "/*" : "")).ToList();
+        if (ObservedSitePaths.In(_requests).Except(known).ToList() is not [_, ..] found) return;
+        Members["ofEverySite"] = ObservedKind.ListOf(known.Concat(found));
+        Notes.Add($"{string.Join(", ", found)}: each site has its own, and will serve it alone. "
+            + "Take a path out of \"ofEverySite\" if it has resources that you will replicate");
     }
 
     // A response that names no task is final, so one line serves all kinds.

@@ -79,6 +79,7 @@ public class ObservedServiceTests
     {
         var create = See("POST", "/indexes", "{'uid':'ix'}", "/indexes");
         (create.HasPath, create.Status, create.Response) = (false, 202, Json("{'taskUid':3}"));
+        create.IsOnlyAccepted = true;
         var observed = new ObservedService(_requests);
         Assert.Empty(observed.Members);
         Assert.Contains(observed.Notes, note => note.StartsWith("POST /indexes: no read shows", StringComparison.Ordinal));
@@ -208,6 +209,19 @@ public class ObservedServiceTests
         var refused = See("PATCH", "/id/a");
         (refused.IsRefused, refused.Status) = (true, 422);
         Assert.Equal("/id/{id}", Profile().Resources["routes"].Item.Text);
+    }
+
+    [Theory]
+    [InlineData("/settings", "/settings")]
+    [InlineData("/sys/mounts/of/app/db", "/sys/mounts/of/*")]
+    [InlineData("/tasks/7", null)]
+    [InlineData("/data/app", null)]
+    public void What_each_site_has_of_its_own_is_served_alone_unless_it_is_numbered_or_written(string path, string? entry)
+    {
+        See("PUT", "/data/app/db", "{'a':1}", "/data/app/db", "{'a':1}");
+        See("GET", path).HasNamesakes = true;
+        Assert.Equal(entry, ObservedSitePaths.In(_requests).SingleOrDefault());
+        Assert.Equal(entry is not null, Profile().OfEverySite.Any(one => one.Has(Encoding.UTF8.GetBytes(path))));
     }
 
     [Fact]
