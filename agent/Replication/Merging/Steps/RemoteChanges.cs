@@ -204,8 +204,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         // After a crash the earlier changes must not be written again, over what the action has done.
         await _store.SyncAsync();
         var outcome = await attempt.SendAsync(request);
-        if (ResponseRemarks.IsAny(outcome?.Result)) return attempt.End(outcome);
-        if (outcome is { Kind: OutcomeKind.Refused or OutcomeKind.NotExecuted } && change.Replicant is null && !request.IsRepair())
+        if (outcome is not null && IsConflict(attempt, outcome))
         {
             return attempt.Replica is { Replicant.IsTerminating: true }
                 ? attempt.Pass(null, UnappliedState.Skipped, outcome.Result)
@@ -229,6 +228,11 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             edit.Mark(Deviation.Reordered | (attempt.IsConcurrent ? deviation : Deviation.Yields));
         });
     }
+
+    // An action that the service has accepted with another response has failed, since a restore would run it again at every site.
+    private static bool IsConflict(ChangeAttempt action, ExecutionOutcome outcome) =>
+        outcome.Kind is OutcomeKind.Refused or OutcomeKind.NotExecuted && !ResponseRemarks.IsAny(outcome.Result)
+        && action.Change.Replicant is null && !action.Request!.IsRepair();
 
     private static void NoteIfUnverifiable(RecordEdit edit, ChangeAttempt action, List<string> overwritten)
     {
