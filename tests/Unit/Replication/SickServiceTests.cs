@@ -442,10 +442,15 @@ public sealed class SickServiceTests : CommandedSites
 
         var slow = BeginAsync("Site2", "PATCH", Tea, "{'colour':'red'}");
         await Sites.PassAsync(100);
-        var asking = Names.Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}")).Prepend(slow).ToList();
+        var asking = Names[..2].Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}")).Prepend(slow).ToList();
+
+        // Sites that begin to wait together would race for the change.
+        await Sites.PassAsync(1_000);
+        asking.Add(BeginAsync("Site3", "PATCH", Tea, "{'price':3}"));
 
         // Site1 has taken the change over and lost it to Site3 by now. The deletion waits at Site1 for that change.
-        await Sites.PassAsync(12_000);
+        await Sites.PassAsync(11_000);
+        Assert.Contains(Sites["Site3"].Warnings, static line => line.StartsWith("Site1 is down or", StringComparison.Ordinal));
         _ = BeginAsync("Site1", "DELETE", "/v1/shelves/old");
         foreach (var asked in asking.Concat([.. Names.Select(site => BeginAsync(site, "PATCH", Tea, "{'price':3}"))]))
             Assert.Equal(200, PairOfSites.StatusOf(await Sites.WithTimeAsync(asked)));
