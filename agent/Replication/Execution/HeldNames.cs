@@ -72,7 +72,7 @@ internal sealed class HeldNames(
 
         if (kind.IdChosenBy == IdChooser.Client && operation.Replicant.MetaId.Length > 0) return [operation.Replicant.MetaId];
         if (!kind.Collection.IsConvention) return [];
-        var ids = GivenIds.In(kind, view.Key.Collection, operation.Body);
+        var ids = PathCandidates.RequestedIds(kind, view.Key.Collection, operation.Body);
         return job.Decides ? ids
             : view.ResultAt(view.Decider) is { LocalId: [_, ..] made } ? ids.Where(id => view.Key.ItemPath(id) == view.Key.ItemPath(made))
             : [];

@@ -30,6 +30,8 @@ internal sealed class SharedElements(
     private readonly ImmutableArray<string> _marking = marking.IsDefault ? [] : marking;
     private readonly byte[] _path = request.Exchange.Path.ToArray();
 
+    private static ReadOnlySpan<byte> Suffix => ".json"u8;
+
     /// <summary>Null where replicas are shown as they are.</summary>
     public AggregateReads? Reads { get; init; }
 
@@ -101,6 +103,13 @@ internal sealed class SharedElements(
         var (id, isConvention) = (list.Id(), IsByConvention());
         if (id is not null && await FindAsync(list, id, PathOf(list, id)) is { } replicant) return replicant;
         if (!isConvention) return null;
+
+        // What '/users.json' lists is at '/users/ID.json', or at '/users/ID'.
+        if (id is not null && _path.AsSpan().EndsWith(Suffix))
+        {
+            byte[] item = [.. _path[..^Suffix.Length], (byte)'/', .. Encode(id)];
+            if ((await FindAsync(list, id, [.. item, .. Suffix]) ?? await FindAsync(list, id, item)) is { } formatted) return formatted;
+        }
 
         // Without a profile, a path may have the element's name. And a list may stand beside its elements, as '/db/_all_docs' does, which
         // only an id that is no service's number can show.

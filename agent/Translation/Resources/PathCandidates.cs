@@ -32,18 +32,12 @@ public static class PathCandidates
     }
 
     /// <summary>The values of a representation that may be on record as its id, by any profile.</summary>
-    public static List<string> PossibleIdsIn(ResourceProfile resource, string collection, ReadOnlyMemory<byte> body)
-    {
-        var item = Unwrapped(body);
-        var ids = new List<string?> { GuessedIdIn(resource, body.Span), IdIn(resource, body.Span), IdIn(resource, item.Span) };
-        ids.AddRange(ScalarsOf(item).Where(member => IdNames.IsOwn(member.Key, collection)).Select(static member => member.Value));
-        foreach (var field in resource.Rules.Fields.Addresses) ids.Add(JsonFields.Read(field, item.Span));
-        return [.. ids.Append(OnlyUuidIn(item)?.Value).Where(IsSegment).OfType<string>().Distinct()];
-    }
+    public static string[] PossibleIdsIn(ResourceProfile resource, string collection, ReadOnlyMemory<byte> body) =>
+        [.. NamedIdsIn(resource, collection, body).Union(OnlyUuidIn(Unwrapped(body)) is { Value: var uuid } ? [uuid] : [])];
 
-    /// <summary>The values of a create's body that may be the id of what it makes, the most likely first.</summary>
+    /// <summary>The values of a create's body that may be the id of what it makes, the most likely first. Each costs a read.</summary>
     public static string[] RequestedIds(ResourceProfile resource, string collection, ReadOnlyMemory<byte> sent) =>
-        [.. PossibleIdsIn(resource, collection, sent).Take(Bounds.PathCandidatesMax / 2)];
+        [.. NamedIdsIn(resource, collection, sent).Take(Bounds.PathCandidatesMax / 2)];
 
     /// <summary>The one member of an item whose name says that it has the item's id; null when none does, or several.</summary>
     public static KeyValuePair<string, string>? OwnIdIn(ReadOnlyMemory<byte> item, string collection) =>
@@ -167,6 +161,15 @@ public static class PathCandidates
     /// <summary>Whether a representation has some value of a request's body, and contradicts none.</summary>
     public static bool Reflects(ResourceProfile resource, ReadOnlyMemory<byte> read, ReadOnlyMemory<byte> sent) =>
         HasValuesOf(resource, read, sent) || HasValuesOf(resource, Unwrapped(read), Unwrapped(sent));
+
+    private static IEnumerable<string> NamedIdsIn(ResourceProfile resource, string collection, ReadOnlyMemory<byte> body)
+    {
+        var item = Unwrapped(body);
+        var ids = new List<string?> { GuessedIdIn(resource, body.Span), IdIn(resource, body.Span), IdIn(resource, item.Span) };
+        ids.AddRange(ScalarsOf(item).Where(member => IdNames.IsOwn(member.Key, collection)).Select(static member => member.Value));
+        foreach (var field in resource.Rules.Fields.Addresses) ids.Add(JsonFields.Read(field, item.Span));
+        return ids.Where(IsSegment).OfType<string>().Distinct();
+    }
 
     private static bool HasValuesOf(ResourceProfile resource, ReadOnlyMemory<byte> read, ReadOnlyMemory<byte> sent) =>
         ScalarsOf(sent).Any(ScalarsOf(read).Contains) && Representation.Agrees(resource.Rules.Fields, read, sent) == true;
