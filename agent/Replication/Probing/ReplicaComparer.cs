@@ -129,7 +129,8 @@ internal sealed class ReplicaComparer(
         var second = await _paths.FindAsync(
             described.Replicant, kind, item.Reply.Response!, async path => (await ReadAsync(described, path)).Response);
         return second is { Evidence: not PathEvidence.Doubtful, Record.Key: var other } && other != described.Replicant
-            ? new(_site, ReplicaCondition.Refused, Detail: $"that path leads to the replicant {other.DisplayPath()} there. Use its path")
+            ? new(_site, ReplicaCondition.Refused, LocalId: item.Query.LocalId,
+                Detail: $"it is the replicant {other.DisplayPath()}. Use that path")
             : null;
     }
 

@@ -17,7 +17,8 @@ public sealed class SameResourceTests
         Assert.Empty(shops["Site2"].Changes);
 
         // A site that lacks the number has nothing else under it.
-        Assert.Null((await shops.ChangeAsync("PATCH", One, """{"n":1}""", "Site3 ; Site2")).Field("Warning"));
+        var changed = await shops.ChangeAsync("PATCH", One, """{"n":1}""", "Site3 ; Site2");
+        Assert.Equal("299 Site1 \"the request failed at Site3 (404), so it was executed at Site2\"", changed.Field("Warning"));
     }
 
     [Theory]
