@@ -74,7 +74,8 @@ public sealed class TryTests
         await sites.Mesh[2].EndAsync();
         await sites.Mesh[1].SeesAsync("Site2", "down");
         var tried = await sites.TryAsync("send GET /keys", "everywhere");
-        Assert.True(tried.ExitCode == 1 && tried.Output.Contains("- GET /keys: this list omits", StringComparison.Ordinal), tried.All);
+        Assert.Matches("\n- GET /keys: .*this list omits Site2", tried.Output);
+        Assert.Equal(1, tried.ExitCode);
     }
 
     private sealed class KeyStore(Quirk quirk, bool isSecond)
