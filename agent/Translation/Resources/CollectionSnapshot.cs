@@ -27,6 +27,7 @@ public sealed class CollectionSnapshot
     private readonly HashSet<string> _listedIds = [];
     private readonly List<(string Key, byte[] Element)> _matches = [];
     private long _count;
+    private long _highest = -1;
     private int _matchCount;
 
     /// <param name="kind">The kind of resource.</param>
@@ -97,8 +98,12 @@ public sealed class CollectionSnapshot
         return [.. _matches.Where(match => !old.Remove(match.Key)).Select(static match => match.Element)];
     }
 
-    /// <summary>All matching elements; empty unless the collection <see cref="IsWhole"/>.</summary>
-    public List<byte[]> AllMatching() => IsWhole ? _matches.ConvertAll(static match => match.Element) : [];
+    /// <summary>Without an earlier snapshot: the only matching element, if its creation time or its number shows that it is new.</summary>
+    /// <remarks>A service may give a duplicate another name, so that only the older resource matches.</remarks>
+    public List<byte[]> AddedSince(DateTimeOffset time) => IsWhole && _matches is [var (key, element)]
+        && (ResourceIdentity.CreatedAt(_kind, element) is { } created ? created >= time : _count == 1 || key == $"{_highest}")
+            ? [element]
+            : [];
 
     private static bool Read(ReadOnlyMemory<byte> text, Func<JsonElement, bool> use)
     {
@@ -137,6 +142,12 @@ public sealed class CollectionSnapshot
     {
         if (element.ValueKind != JsonValueKind.Object) return;
         _count++;
+        if (JsonElements.MemberOf(element, _kind.Id?.Segments[^1] ?? "id") is { ValueKind: JsonValueKind.Number } counted
+            && counted.TryGetInt64(out var number))
+        {
+            _highest = Math.Max(_highest, number);
+        }
+
         _listedIds.UnionWith(element.EnumerateObject()
             .Where(static member => member.Value.ValueKind is JsonValueKind.String or JsonValueKind.Number)
             .Select(static member => member.Value.ToString()).Append(name ?? "").Where(_requestedIds.Contains));

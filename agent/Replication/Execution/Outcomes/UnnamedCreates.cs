@@ -9,6 +9,7 @@ using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution.Outcomes;
@@ -114,7 +115,8 @@ internal sealed class UnnamedCreates(ReplicationContext context, ReplicaIds ids,
 
         var after = await ListAsync(operation, sent, context.Closing);
         if (after.IsListed || after.IsEnded) _needsList.Set(KindOf(operation), after.IsListed);
-        var added = before is null ? after.AllMatching() : after.AddedSince(before);
+        var began = DateTimeOffset.FromUnixTimeMilliseconds((job.BegunAtUnixMs ?? operation.AtUnixMs) - Bounds.CreationSlackMs);
+        var added = before is null ? after.AddedSince(began) : after.AddedSince(before);
         if (added is not [var element]) return added.Count > 1 ? NotFound(operation) : null;
 
         var shown = new BufferedResponse(201, default, element);

@@ -155,6 +155,23 @@ public sealed class UnnamedCreateTests : TrackerSites
     }
 
     [Theory]
+    [InlineData("plain")]
+    [InlineData("described")]
+    public async Task An_older_resource_is_not_taken_for_a_duplicate_that_the_service_has_renamed(string service)
+    {
+        Service = service;
+        Set(tracker => tracker.Add("/teams", "night"));
+        Set(tracker => tracker.Created = team =>
+        {
+            team["title"] = "night2";
+            return (null, "");
+        });
+        AssertSays(await AskAsync("""POST /teams {"title":"night"}""", Both), "names no path");
+        await AskAsync("DELETE /teams/1");
+        AssertTitles("night2", "night night2");
+    }
+
+    [Theory]
     [MemberData(nameof(Operators))]
     public async Task A_kind_of_a_profile_needs_no_earlier_list_where_one_element_matches(string scope)
     {
