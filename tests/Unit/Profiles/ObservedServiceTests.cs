@@ -79,6 +79,7 @@ public class ObservedServiceTests
     {
         var create = See("POST", "/indexes", "{'uid':'ix'}", "/indexes");
         (create.HasPath, create.Status, create.Response) = (false, 202, Json("{'taskUid':3}"));
+        create.IsOnlyAccepted = true;
         var observed = new ObservedService(_requests);
         Assert.Empty(observed.Members);
         Assert.Contains(observed.Notes, note => note.StartsWith("POST /indexes: no read shows", StringComparison.Ordinal));
@@ -187,6 +188,83 @@ public class ObservedServiceTests
         See("POST", "/experiments/delete", $"{{'experiment_id':'{sent}'}}");
         var notes = new ObservedService(_requests).Notes;
         Assert.Equal(isNoted, notes.Exists(note => note.Contains("'experiment_id'", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("{'@id':'a','port':1}", true)]
+    [InlineData("{'@id':'a','grants':'all'}", false)]
+    public void An_item_at_an_unrelated_path_belongs_to_the_create_whose_members_it_shows(string sent, bool isItsCreate)
+    {
+        See("POST", "/config/routes", sent, "/config/routes").HasPath = false;
+        See("PATCH", "/id/a", "{'@id':'a','port':2}", "/id/a", "{'@id':'a','port':2}").IsCreate = false;
+        var kind = Assert.Single(Profile().Resources.Values, kind => kind.Item.Text == "/id/{id}");
+        Assert.Equal((isItsCreate ? "/config/routes" : "/id", "@id"), (kind.Collection.Text, kind.Id!.Text));
+    }
+
+    [Fact]
+    public void A_write_that_is_refused_for_its_unknown_path_shows_that_path()
+    {
+        var create = See("POST", "/config/routes", "{'@id':'a'}", "/config/routes");
+        (create.HasPath, create.MetaId) = (false, "a");
+        var refused = See("PATCH", "/id/a");
+        (refused.IsRefused, refused.Status) = (true, 422);
+        Assert.Equal("/id/{id}", Profile().Resources["routes"].Item.Text);
+    }
+
+    [Theory]
+    [InlineData("/settings", "/settings")]
+    [InlineData("/sys/mounts/of/app/db", "/sys/mounts/of/*")]
+    [InlineData("/tasks/7", null)]
+    [InlineData("/data/app", null)]
+    public void What_each_site_has_of_its_own_is_served_alone_unless_it_is_numbered_or_written(string path, string? entry)
+    {
+        See("PUT", "/data/app/db", "{'a':1}", "/data/app/db", "{'a':1}");
+        See("GET", path).HasNamesakes = true;
+        Assert.Equal(entry, ObservedSitePaths.In(_requests).SingleOrDefault());
+        Assert.Equal(entry is not null, Profile().OfEverySite.Any(one => one.Has(Encoding.UTF8.GetBytes(path))));
+    }
+
+    [Fact]
+    public void What_can_be_read_below_an_item_is_no_kind()
+    {
+        See("POST", "/indexes", "{'uid':'a'}", "/indexes/a", "{'uid':'a'}");
+        See("PATCH", "/indexes/a/settings", "{'words':1}", "/indexes/a/settings", "{'words':1}");
+        Assert.Equal(["indexes", "resources"], Profile().Resources.Keys.Order());
+    }
+
+    [Theory]
+    [InlineData("5696c73a41cf1efb", true)]
+    [InlineData("1", false)]
+    public void An_items_own_id_within_an_array_and_in_another_list_is_followed_unless_it_may_be_there_by_chance(string id, bool isFollowed)
+    {
+        var create = See("POST", "/flow", "{'nodes':[{'x':1}]}", $"/flow/{id}", $"{{'id':'{id}','nodes':[{{'x':1,'z':'{id}'}}]}}");
+        (create.MetaId, create.LocalId) = (id, id);
+        See("GET", "/flows").IsJoined = true;
+        var elements = ObservedCollections.ElementsIn(new(200, Json($"[{{'id':'{id}'}}]")), ListProfile.Conventions);
+        var deletion = See("DELETE", $"/flow/{id}", item: $"/flow/{id}");
+        if (ObservedLinks.ListedIn("/flows", elements, deletion.Earlier) is { } listed) deletion.Listed = [("/flows", listed)];
+
+        var kinds = Profile().Resources;
+        Assert.Equal(isFollowed ? [("nodes[].z", "flow")] : [], kinds["flow"].References.Select(one => (one.Field.Text, one.Resource)));
+        Assert.Equal(isFollowed ? "flow" : null, kinds.GetValueOrDefault("flows")?.ListsOf);
+    }
+
+    [Theory]
+    [InlineData("{'state':'DONE'}", "FAILED")]
+    [InlineData("{'status':'succeeded'}", "failed")]
+    [InlineData("{'status':'failed'}", null)]
+    [InlineData("{'status':'queued'}", null)]
+    public void A_task_is_described_once_a_read_has_shown_its_success(string shown, string? failure)
+    {
+        var write = See("PUT", "/v1/things/a", "{'n':1}", "/v1/things/a", "{'n':1}");
+        (write.Status, write.IsOnlyAccepted, write.Response) = (202, true, Json("{'jobCount':3,'jobId':7}"));
+        var place = ObservedTask.Candidates(write.Path, "", write.Response.Span).Single(one => one.Target == "/v1/jobs/7");
+        write.Task = place.LinesFor(new ObservedRead(200, Json(shown)).Document!);
+
+        var task = Profile().Resources["things"].Task;
+        Assert.Equal((failure is null ? null : "/v1/jobs/{jobId}", failure), (task?.Path, task?.Failed[0]));
+        Assert.Equal(failure is null ? null : Visibility.Local, Profile().Resources.GetValueOrDefault("jobs")?.Visibility);
+        Assert.Equal(failure is null, new ObservedService(_requests).Notes.Exists(note => note.Contains("202", StringComparison.Ordinal)));
     }
 
     private static byte[] Json(string text) => Encoding.UTF8.GetBytes(text.Replace('\'', '"'));
