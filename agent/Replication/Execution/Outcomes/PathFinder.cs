@@ -148,19 +148,7 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
     private FoundPath GiveUp(Search search)
     {
         var (status, collection, read) = (search.Response.Status, search.Operation.Replicant.Collection, search.AtGuess);
-        if (search.Id.Length == 0)
-        {
-            // An id is stored in clear, and shown to all.
-            var uuid = PathCandidates.OnlyUuidIn(search.Response.Body);
-            if (uuid is { Key: var member } && CredentialNames.Has(member) && !member.EndsWith("id", StringComparison.OrdinalIgnoreCase))
-                uuid = null;
-            if (status == 201) uuid ??= PathCandidates.OwnIdIn(search.Response.Body, collection);
-            if (uuid is null && status != 201) return IsCovered(search) ? Nothing : Nothing with { Warning = NoSignOfCreate(collection) };
-            var field = uuid?.Key is { Length: <= 64 } name && !name.Any(char.IsControl) ? name : null;
-            var line = ProfileAdvice.ItemLine(collection, null, field);
-            return FoundPath.Unknown(new(uuid?.Value ?? "", AddressKind.Unknown, field ?? ""), "the response names no path", line);
-        }
-
+        if (search.Id.Length == 0) return WithoutId(search);
         if (read is { Status: 200 })
         {
             var line = ProfileAdvice.ItemLine(collection, collection, null);
@@ -173,6 +161,22 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
         return read is { Status: 405 or 410 or 501 } || (read is { Status: 404 } && status != 202)
             ? FoundPath.Unknown(unconfirmed, $"a read by its id gives {read.Status}", ProfileAdvice.ItemLine(collection, null, null))
             : new(unconfirmed);
+    }
+
+    // The response may still have an id by which a later request shows the replica.
+    private FoundPath WithoutId(Search search)
+    {
+        var (status, collection) = (search.Response.Status, search.Operation.Replicant.Collection);
+
+        // An id is stored in clear, and shown to all.
+        var uuid = PathCandidates.OnlyUuidIn(search.Response.Body);
+        if (uuid is { Key: var member } && CredentialNames.Has(member) && !member.EndsWith("id", StringComparison.OrdinalIgnoreCase))
+            uuid = null;
+        if (status == 201) uuid ??= PathCandidates.OwnIdIn(search.Response.Body, collection);
+        if (uuid is null && status != 201) return IsCovered(search) ? Nothing : Nothing with { Warning = NoSignOfCreate(collection) };
+        var field = uuid?.Key is { Length: <= 64 } name && !name.Any(char.IsControl) ? name : null;
+        var line = ProfileAdvice.ItemLine(collection, null, field);
+        return FoundPath.Unknown(new(uuid?.Value ?? "", AddressKind.Unknown, field ?? ""), "the response names no path", line);
     }
 
     // A copy has its id already. Without a profile, each later write below a replicant gets a warning of its own.

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Everyday.Conformance;
 
