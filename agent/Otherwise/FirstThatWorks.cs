@@ -18,6 +18,8 @@ namespace Cheops.Agent.Otherwise;
 internal sealed class FirstThatWorks(
     string site, SiteClient siteClient, IBodyStore bodies, RequestPlanner planner, Func<Collaborations> collaborations) : ICollaboration
 {
+    private readonly AcceptedChanges _accepted = new(site, siteClient);
+
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
@@ -25,6 +27,7 @@ internal sealed class FirstThatWorks(
         await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
         request = request with { Kept = body };
         Conclusion? conclusion = null;
+        string? unreached = null;
 
         // Only these go on after a 5xx in any case, and leave nothing behind.
         var mayDefer = exchange.Request.IsIdempotent && RequestPlanner.IsRead(exchange.Request) && !Composition.IsComposed(plan);
@@ -40,10 +43,13 @@ internal sealed class FirstThatWorks(
                 if (call is { HasAnswer: false, Problem: null } || exchange.ClientGone) return;
                 if (mayDefer && call.Outcome.Kind == AttemptKind.Answered)
                     errors.Note(service, ((SitePlan)attempts.Next).Site, exchange.Target, call.Outcome.Status);
+                if (isChange && call.Outcome is { Kind: AttemptKind.Answered, Status: 202 })
+                    unreached = await _accepted.WarningAsync(request, attempts.Next, attempts.Later);
                 conclusion = attempts.Judge(body?.NotKept);
             }
         }
 
+        if (unreached is not null) exchange.ResponseEdits.Added.Add("Warning"u8, unreached);
         await RespondAsync(exchange, conclusion.Value, attempts.Trail);
     }
 

@@ -14,9 +14,10 @@ internal interface IPassingRequests
 
     /// <summary>Prepares to learn which replicas such a request names, so that its client can be warned.</summary>
     /// <returns>
-    /// The request to send, whose body is searched as it passes, and what looks at those replicas once the service has accepted it.
+    /// The request to send, whose body is searched as it passes, and what looks at those replicas once the service has accepted it
+    /// with a status.
     /// </returns>
-    (PlannedRequest Request, Func<ValueTask> Look) Examine(in PlannedRequest request);
+    (PlannedRequest Request, Func<int, ValueTask> Look) Examine(in PlannedRequest request);
 
     /// <summary>A number that grows with each replica that is made here.</summary>
     long Created { get; }

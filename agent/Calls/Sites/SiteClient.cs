@@ -170,7 +170,7 @@ internal sealed class SiteClient(
     {
         var (examined, look) = Passing!.Examine(request);
         var call = await TryHereAsync(examined);
-        if (call is { HasAnswer: true, Outcome.Status: < 300 }) await look();
+        if (call is { HasAnswer: true, Outcome.Status: < 300 }) await look(call.Outcome.Status);
         return call;
     }
 

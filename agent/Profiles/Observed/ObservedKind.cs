@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
 
@@ -55,19 +56,30 @@ internal sealed class ObservedKind
         var isSlashed = item.EndsWith("+}", StringComparison.Ordinal);
         var create = _writes.Find(static write => write.IsCreate) ?? _writes[0];
         var slash = !isSlashed && create.Path.EndsWith('/') ? "/" : "";
-        Members["collection"] = item[..item.LastIndexOf('/')] + slash;
-        if (isSlashed || slash.Length > 0) Members["item"] = item + slash;
+        var suffix = IdNames.SuffixOf(item);
+        Members["collection"] = item[..item.LastIndexOf('/')] + suffix + slash;
+        if (isSlashed || suffix.Length + slash.Length > 0) Members["item"] = item + slash;
 
         // Without an id, the agent goes on to verify the path of each new item.
-        var id = _writes.Exists(static write => write.HasUnclearId) ? null : IdOf(create, item);
+        var id = suffix.Length > 0 ? IdInFormat(create) : _writes.Exists(static write => write.HasUnclearId) ? null : IdOf(create, item);
         var isAtItem = create.Item == create.Path.TrimEnd('/');
         if (id is not null) Members["id"] = id;
         var sent = JsonTree.TryParse(create.Sent.Span) as JsonObject;
-        if (isAtItem || (id is not null && JsonNode.DeepEquals(sent?[id], create.Here.Document![id]))) Members["idChosenBy"] = "client";
+        if (isAtItem || IsSent(create, id)) Members["idChosenBy"] = "client";
         else if (sent?["name"] is JsonValue) Members["naturalKey"] = "name";
         if (isAtItem) AddCreates();
         else if (item.Contains("{parent}", StringComparison.Ordinal)) Members["belongsTo"] = "parent";
     }
+
+    private static bool IsSent(Observation create, string? id) =>
+        id is not null && create.Here.Document![id] is { } shown
+        && JsonNode.DeepEquals((JsonTree.TryParse(create.Sent.Span) as JsonObject)?[id], shown);
+
+    // Services with a format suffix mostly wrap a resource, whose id the agent then leaves untranslated.
+    private static string? IdInFormat(Observation create) => Leaves.Of(create.Here.Document)
+        .Where(leaf => leaf.Path is ["id"] or [_, "id"] && JsonTree.TextOf(leaf.Value) is var id
+            && (id == create.LocalId || id == create.MetaId))
+        .OrderBy(static leaf => leaf.Path.Length).Select(static leaf => Leaves.TextOf(leaf.Path)).FirstOrDefault();
 
     private void NoteKeptByDeletion()
     {

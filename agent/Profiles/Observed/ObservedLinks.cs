@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
 
@@ -111,8 +112,13 @@ internal static class ObservedLinks
         let id = Uri.UnescapeDataString(ObservedPaths.SegmentsOf(create.Item)[^1])
         where !write.Path.Contains($"/{id}", StringComparison.Ordinal) && !ValuesIn(create.Sent).Any(sent => sent.Value == id)
         from value in ValuesIn(write.Sent)
-        where value.Value == id
+        where value.Value == id || (value.Value == create.LocalId && PointsTo(value.Field, create))
         select (value.Field, create);
+
+    // A client has a site's own number if the create's response was not translated. Any field may have that by chance.
+    private static bool PointsTo(string field, Observation create) =>
+        IdNames.NounsOf(field.Split('.')[^1], field.EndsWith(FieldPath.Each, StringComparison.Ordinal))
+            .Contains(IdNames.NounOf(create.Path.TrimEnd('/')));
 
     private static IEnumerable<(string Field, string Value)> IdsIn(ReadOnlyMemory<byte> body) =>
         from leaf in Leaves.Of(JsonTree.TryParse(body.Span))

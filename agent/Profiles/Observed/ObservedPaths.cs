@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles.Observed;
@@ -60,7 +61,8 @@ internal sealed class ObservedPaths
         var starts = _idStarts.Where(place => item.Item.StartsWith(place.Key, StringComparison.Ordinal))
             .Select(static place => place.Value);
         var start = starts.DefaultIfEmpty(segments.Length - 1).Min();
-        return $"{TemplateOf(segments[..start], item.Here.Document)}/{(starts.Any() ? Slashed : "{id}")}";
+        var above = TemplateOf(segments[..start], item.Here.Document);
+        return starts.Any() ? $"{above}/{Slashed}" : $"{IdNames.WithoutSuffix(above)}/{{id}}{IdNames.SuffixOf(above)}";
     }
 
     /// <summary>The template of a path that ends in no id.</summary>
@@ -77,7 +79,14 @@ internal sealed class ObservedPaths
 
     /// <summary>Whether a path lies below an item whose id has no slashes.</summary>
     public bool IsBelowItem(string path) => _items.Exists(
-        item => path.StartsWith($"{item.Item}/", StringComparison.Ordinal) && !ItemOf(item).EndsWith(Slashed, StringComparison.Ordinal));
+        item => (path.StartsWith($"{item.Item}/", StringComparison.Ordinal) || IsBelowFormatted(path, item))
+            && !ItemOf(item).EndsWith(Slashed, StringComparison.Ordinal));
+
+    // Without a profile, what '/issues.json' has made is recorded below that path. Clients find it below '/issues'.
+    private static bool IsBelowFormatted(string path, Observation item) =>
+        item.Item[..item.Item.LastIndexOf('/')] is var above && IdNames.SuffixOf(above).Length > 0
+        && Array.Exists(
+            [item.LocalId, item.MetaId], id => path.StartsWith($"{IdNames.WithoutSuffix(above)}/{id}/", StringComparison.Ordinal));
 
     // A path that differs from an item's in one word is a further one if a write there changes that item, or if nothing can be read there.
     private static Observation? FirstPathOf(Observation write) => write.Kind is not null ? null : write.Earlier.LastOrDefault(
@@ -95,7 +104,7 @@ internal sealed class ObservedPaths
 
     private string TemplateOf(string[] segments, JsonObject? item)
     {
-        var written = segments.ToArray();
+        var written = segments.Select((segment, at) => at < segments.Length - 1 ? IdNames.WithoutSuffix(segment) : segment).ToArray();
         for (var at = segments.Length - 1; at >= 0; at--)
         {
             if (VariableAt(item, segments, at) is { } name) written[at] = written.Contains($"{{{name}}}") ? written[at] : $"{{{name}}}";

@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles.Observed;
@@ -73,12 +74,16 @@ internal sealed class ObservedService
             if (!_kinds.TryGetValue(create, out var referred) || FieldPath.Parse(field) is null) continue;
             if (write.Kind is { References: var known } && (known.Any(one => one.Field.Text == field) || write.Kind.Traits.EchoesWrites))
                 continue;
-            var name = write.Kind?.Name ?? _kinds.GetValueOrDefault(write) ?? (write.Method == "POST" ? AddCollection(write.Path) : null);
+            var name = write.Kind?.Name ?? _kinds.GetValueOrDefault(write) ?? (MayCreate(write) ? AddCollection(write.Path) : null);
             if (name is null) continue;
             ((_resources[name] ??= new JsonObject())["references"] ??= new JsonObject())[field] =
                 new JsonObject { ["resource"] = referred, ["dependency"] = "reliance" };
         }
     }
+
+    // Below an item with a format suffix, the next run shows whether a POST is an action.
+    private bool MayCreate(Observation write) =>
+        write.Method == "POST" && !(IdNames.SuffixOf(write.Path).Length > 0 && _paths.IsBelowItem(write.Path));
 
     // Each site lists its replica under its own id, which a joined list translates only if it knows the kind.
     private void AddListsOf(Observation write)
@@ -99,6 +104,7 @@ internal sealed class ObservedService
         if (Find(template) is { } known) return known.GetPropertyName();
         var name = NameOf(template);
         _resources[name] = new JsonObject { ["collection"] = template };
+        if (IdNames.SuffixOf(template) is [_, ..] suffix) _resources[name]!["item"] = $"{IdNames.WithoutSuffix(template)}/{{id}}{suffix}";
         return name;
     }
 
@@ -216,7 +222,7 @@ internal sealed class ObservedService
 
     private void AddPart(Observation write)
     {
-        var item = write.Kind!.Item.Text.TrimEnd('/').Replace("{id}", "{parent}", StringComparison.Ordinal);
+        var item = IdNames.WithoutSuffix(write.Kind!.Item.Text.TrimEnd('/')).Replace("{id}", "{parent}", StringComparison.Ordinal);
         var below = ObservedPaths.SegmentsOf(_paths.TemplateOf(write.Path)).Skip(ObservedPaths.SegmentsOf(item).Length);
         var template = $"{item}/{string.Join('/', below)}{(write.Path.EndsWith('/') ? "/" : "")}";
         if (Find(template) is null && PathTemplate.Parse(template, out _) is not null)
@@ -361,6 +367,7 @@ internal sealed class ObservedService
     private string NameOf(string template)
     {
         var word = ObservedPaths.SegmentsOf(template).LastOrDefault(static segment => segment is [not '{', _, ..], "items");
+        word = IdNames.WithoutSuffix(word);
         var name = word;
         for (var number = 2; IsTaken(name); number++) name = $"{word}{number}";
         return name;

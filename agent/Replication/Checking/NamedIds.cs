@@ -2,6 +2,8 @@ using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -26,6 +28,10 @@ internal sealed class NamedIds
         (_hints, _service, _left) = (hints, request.Service, SearchedSizeOf(request.Exchange.Request));
         InPath = [.. Encoding.ASCII.GetString(request.Exchange.Path).Split('/').Reverse().Select(Uri.UnescapeDataString)];
         InPath.ForEach(Add);
+        foreach (var named in ValueReader.InParameters(Encoding.ASCII.GetString(TargetParts.QueryOf(request.Exchange.Target))))
+        {
+            if (!IdShape.IsCounted(named.Value)) Add(named.Value);
+        }
     }
 
     /// <summary>The segments of the path, the last one first.</summary>

@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
@@ -12,6 +13,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -62,12 +64,12 @@ internal sealed class PassingRequests(
         && !AboutFinder.OnlyReads(request.Exchange, request.Profile);
 
     /// <inheritdoc/>
-    public (PlannedRequest Request, Func<ValueTask> Look) Examine(in PlannedRequest request)
+    public (PlannedRequest Request, Func<int, ValueTask> Look) Examine(in PlannedRequest request)
     {
         var (examined, named) = (request, new NamedIds(index.Store.Hints, request));
-        return (named.Watch(request), () =>
+        return (named.Watch(request), status =>
             named.All() is var ids && (ids.Count > 0 || DeletesCollection(examined))
-                ? new(ObserveNamedAsync(examined, ids, named.InPath))
+                ? new(ObserveNamedAsync(examined, ids, named.InPath, isTask: status == 202))
                 : default);
     }
 
@@ -149,7 +151,7 @@ internal sealed class PassingRequests(
         if (index.Find(service, path)?.Record is { } record && index.Notes.Of(record).Finding is null) reconciler.Observe(record.Key);
     }
 
-    private async Task ObserveNamedAsync(PlannedRequest request, List<string> ids, List<string> inPath)
+    private async Task ObserveNamedAsync(PlannedRequest request, List<string> ids, List<string> inPath, bool isTask)
     {
         await Scheduling.Yield();
         using var deadline = context.DeadlineIn(Timeouts.UnrecognizedLookMs, context.Closing);
@@ -162,6 +164,7 @@ internal sealed class PassingRequests(
         var all = named.Concat(members.Select(static one => (Record: (ReplicantRecord?)one.Record, true)))
             .DistinctBy(static one => one.Record?.Key).ToList();
         await NoteIfBatchAsync(request, all.Select(static one => one.Record));
+        if (isTask) WarnOfTask(request, all.Select(static one => one.Record).OfType<ReplicantRecord>(), inPath);
         foreach (var (record, isDeleted) in all)
         {
             if (record is not { IsTerminating: false, LocalIds.Count: > 1 } || !record.LocalIds.ContainsKey(context.Site)) continue;
@@ -174,6 +177,22 @@ internal sealed class PassingRequests(
             if (!reading.IsCompletedSuccessfully || !await reading)
                 index.Notes.Edit(record.Key, static note => note.With(NoteMarks.MaybeTouched));
         }
+    }
+
+    // No read shows yet what a task will do. Any body has small numbers, and a write below a replicant has a warning of its own.
+    private void WarnOfTask(PlannedRequest request, IEnumerable<ReplicantRecord> named, List<string> inPath)
+    {
+        var mayChangeOthers = request.Match is { Kind: PathKind.None or PathKind.Convention }
+            or { Resource: { HasNoItems: true, Visibility: Visibility.Global } };
+        if (!mayChangeOthers || named.FirstOrDefault(IsInBody) is not { } record) return;
+        var path = Encoding.ASCII.GetString(request.Exchange.Path);
+        Warn(
+            request,
+            $"this request names the replicant {record.Key.DisplayPath()}, and its task runs only at {context.Site}. If it changes no "
+            + $"replicant, put \"collection\": \"{path}\", \"visibility\": \"none\" into a profile");
+
+        bool IsInBody(ReplicantRecord one) => one.LocalIds.Count > 1 && one.AddressAt(context.Site) is { Id: var id }
+            && !IdShape.IsCounted(id) && !inPath.Contains(id) && !inPath.Contains(one.Key.MetaId);
     }
 
     // A POST to a collection passes for a create. One that names that collection's replicas may have replaced them.

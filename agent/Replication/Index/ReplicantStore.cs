@@ -305,11 +305,16 @@ internal sealed class ReplicantStore(
     public ReplicantRecord? ByLocalId(string service, string resource, ReadOnlySpan<byte> id) => ById(OfLocalIds, service, resource, id);
 
     /// <summary>Finds a replicant that has a replica here, by its meta-id or by the id in that replica's body.</summary>
-    public ReplicantRecord? WithId(ReplicantKey key) =>
-        (ByLocalId(key.Service, key.Collection, Encoding.UTF8.GetBytes(key.MetaId)) ?? Find(key)) is { } record
-        && record.LocalIds.ContainsKey(site)
-            ? record
-            : null;
+    public ReplicantRecord? WithId(ReplicantKey key)
+    {
+        var id = Encoding.UTF8.GetBytes(key.MetaId);
+        var record = ByLocalId(key.Service, key.Collection, id) ?? Find(key);
+
+        // An id that ends no path is kept under its kind.
+        if (record is null && profiles.For(key.Service).Paths.Match(IndexKeys.ItemPath(key, "-")) is { Kind: PathKind.Item } item)
+            record = ByLocalId(key.Service, item.Resource!.Name, id) is { } other && other.Key.Collection == key.Collection ? other : null;
+        return record?.LocalIds.ContainsKey(site) == true ? record : null;
+    }
 
     /// <inheritdoc/>
     public string ResourceOf(ReplicantKey key, string resource, string id) =>

@@ -1,4 +1,4 @@
-using System.Text;
+using Cheops.Agent.Translation.Ids;
 
 namespace Cheops.Agent.Spread.Pages;
 
@@ -20,35 +20,18 @@ internal static class MemberNames
         "results", "items", "elements", "rows", "hits", "entries", "records",
     ];
 
-    public static bool IsOfPaging(string name) => WordsOf(name) is var words && words.Exists(OfPaging.Contains)
+    public static bool IsOfPaging(string name) => IdNames.WordsOf(name) is var words && words.Exists(OfPaging.Contains)
         && words.TrueForAll(static word => OfPaging.Contains(word) || Fillers.Contains(word));
 
     /// <summary>Whether a member counts elements, and not pages or what a page may hold.</summary>
-    public static bool IsCount(string name) => WordsOf(name) is var words
+    public static bool IsCount(string name) => IdNames.WordsOf(name) is var words
         && words.Exists(static word => word is "total" or "count" or "totalcount" or "found" or "nb")
         && !words.Exists(static word => word is "page" or "pages" or "max" or "limit" or "per");
 
     /// <summary>Whether a count is that of all pages.</summary>
-    public static bool IsTotal(string name) => !WordsOf(name).Contains("count") || WordsOf(name).Contains("total");
+    public static bool IsTotal(string name) =>
+        !IdNames.WordsOf(name).Contains("count") || IdNames.WordsOf(name).Contains("total");
 
     /// <summary>Whether a member may have the position of its object.</summary>
-    public static bool IsOfPosition(string name) => WordsOf(name) is [.., "id" or "index"];
-
-    private static List<string> WordsOf(string name)
-    {
-        var (words, word) = (new List<string>(), new StringBuilder());
-        for (var i = 0; i <= name.Length; i++)
-        {
-            var isLetter = i < name.Length && char.IsLetterOrDigit(name[i]);
-            if (word.Length > 0 && (!isLetter || (char.IsUpper(name[i]) && !char.IsUpper(name[i - 1]))))
-            {
-                words.Add(word.ToString());
-                word.Clear();
-            }
-
-            if (isLetter) word.Append(char.ToLowerInvariant(name[i]));
-        }
-
-        return words;
-    }
+    public static bool IsOfPosition(string name) => IdNames.WordsOf(name) is [.., "id" or "index"];
 }

@@ -8,6 +8,13 @@ public static class IdNames
     /// <summary>The most words of a name that may together name a collection, as in <c>new_line_item_id</c>.</summary>
     private const int NounWordsMax = 3;
 
+    // What members call a person by a role, and what collections call all people.
+    private static readonly string[] Roles = Array.ConvertAll(
+        ["owner", "author", "creator", "assignee", "assignedto", "createdby", "manager", "member", "reporter", "reviewer", "watcher"],
+        Stem);
+
+    private static readonly string[] People = ["user", "person", "account"];
+
     /// <summary>Whether a name ends in a word for an id, as <c>ownerId</c> and <c>tag_ids</c> do.</summary>
     public static bool IsId(string name) => WordsOf(name) is [.., var last] && IsIdWord(last);
 
@@ -29,10 +36,10 @@ public static class IdNames
     {
         var words = WordsOf(name);
         if (words is not [.., var last]) return [];
-        if (!IsIdWord(last)) return isList || !last.EndsWith('s') || last.EndsWith("ss", StringComparison.Ordinal)
-            ? [Stem(string.Concat(words))]
-            : [];
-        return Enumerable.Range(1, Math.Min(NounWordsMax, words.Count - 1)).Select(count => Stem(string.Concat(words[^(count + 1)..^1])));
+        var isCount = !isList && last.EndsWith('s') && !last.EndsWith("ss", StringComparison.Ordinal);
+        var nouns = !IsIdWord(last) ? isCount ? [] : [Stem(string.Concat(words))]
+            : Enumerable.Range(1, Math.Min(NounWordsMax, words.Count - 1)).Select(count => Stem(string.Concat(words[^(count + 1)..^1])));
+        return nouns.SelectMany(static noun => Roles.Contains(noun) ? People.Prepend(noun) : [noun]);
     }
 
     /// <summary>The format suffix of a path, as in <c>/users.json</c>; empty for none.</summary>
@@ -41,14 +48,8 @@ public static class IdNames
     /// <summary>A path without its <see cref="SuffixOf"/>.</summary>
     public static string WithoutSuffix(string path) => path[..^SuffixOf(path).Length];
 
-    private static bool IsIdWord(string word) => word.TrimEnd('s') is "id" or "uid" or "uuid" or "guid" or "pk";
-
-    // The singular and the plural of a noun have the same stem.
-    private static string Stem(string noun) =>
-        noun == "people" ? "person" : noun.TrimEnd('s', 'e') is [.. var start, 'i' or 'y'] ? $"{start}y" : noun.TrimEnd('s', 'e');
-
-    // In lower case. A word ends at a separator, or before a capital that follows a small letter.
-    private static List<string> WordsOf(string name)
+    /// <summary>The words of a name, in lower case. One ends at a separator, or before a capital that follows a small letter.</summary>
+    public static List<string> WordsOf(string name)
     {
         var (words, word) = (new List<string>(), new StringBuilder());
         for (var at = 0; at <= name.Length; at++)
@@ -65,4 +66,10 @@ public static class IdNames
 
         return words;
     }
+
+    private static bool IsIdWord(string word) => word.TrimEnd('s') is "id" or "uid" or "uuid" or "guid" or "pk";
+
+    // The singular and the plural of a noun have the same stem.
+    private static string Stem(string noun) =>
+        noun == "people" ? "person" : noun.TrimEnd('s', 'e') is [.. var start, 'i' or 'y'] ? $"{start}y" : noun.TrimEnd('s', 'e');
 }

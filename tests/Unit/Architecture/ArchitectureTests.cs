@@ -25,7 +25,7 @@ public sealed class ArchitectureTests
         "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",
 
         // What is known of applications, and the pure code that uses it.
-        "Applications", "Profiles", "Translation/Documents", "Profiles/Inference", "Profiles/Observed", "Translation/Ids",
+        "Applications", "Profiles", "Translation/Documents", "Profiles/Inference", "Translation/Ids", "Profiles/Observed",
         "Translation/Changes", "Translation/Resources", "Translation/Shares", "Workflows", "Tracing", "Planning",
 
         // One request at one site.

@@ -35,6 +35,23 @@ public sealed class WriteAtSecondSiteTests
         (404, "299 Site1 \"the request went on to Site2, which may have executed it\""),
         await SendAsync("Site1 ; Site2", "DELETE", Tea, 404, 500));
 
+    [Theory]
+    [InlineData("DELETE", 404, 200, true)]
+    [InlineData("DELETE", 404, 404, false)]
+    [InlineData("PATCH", 404, 200, true)]
+    [InlineData("PATCH", 200, 200, false)]
+    [InlineData("PUT", 404, 200, false)]
+    public async Task A_202_says_that_a_later_site_has_the_resource(string method, int readAtFirst, int readAtSecond, bool warns)
+    {
+        await using var pair = await PairOfSites.StartAsync(
+            null,
+            asked => PairOfSites.Answer(asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) ? readAtFirst : 202, "{}"),
+            asked => PairOfSites.Answer(asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) ? readAtSecond : 500, "{}"));
+        var response = await pair.AskAsync(method, Tea, "Scope: Site1 ; Site2\r\n", method == "DELETE" ? "" : "{}");
+        Assert.Equal(202, PairOfSites.StatusOf(response));
+        Assert.Equal(warns, response.Field("Warning")?.Contains("use the scope Site2", StringComparison.Ordinal) == true);
+    }
+
     [Fact]
     public async Task A_site_that_is_down_is_passed_over_as_the_scope_asks() =>
         Assert.Equal((200, null), await SendAsync("Site3 ; Site2", "PUT", Tea, 404, 200));

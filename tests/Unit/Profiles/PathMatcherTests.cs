@@ -28,6 +28,20 @@ public class PathMatcherTests
         Assert.True(paths.Match("/a/b/c"u8).Variable("nope").IsEmpty);
     }
 
+    [Theory]
+    [InlineData("/issues/7.json", "7", ".json")]
+    [InlineData("/issues/7", "7", "")]
+    [InlineData("/issues/v1.2.json/", "v1.2", ".json")]
+    [InlineData("/issues/7.xml", "7.xml", "")]
+    [InlineData("/issues/.json", ".json", "")]
+    [InlineData("/issues/7/notes.json", "7", "")]
+    public void A_format_suffix_is_no_part_of_the_id(string path, string id, string suffix)
+    {
+        var paths = Service(""" "issues": { "collection": "/issues.json", "item": "/issues/{id}.json" } """).Paths;
+        var match = paths.Match(Encoding.ASCII.GetBytes(path));
+        Assert.Equal((id, suffix), (Encoding.ASCII.GetString(match.Id), match.Suffix));
+    }
+
     [Fact]
     public void Allocates_nothing()
     {

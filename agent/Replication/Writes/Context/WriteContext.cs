@@ -90,7 +90,7 @@ internal sealed class WriteContext(
     public bool NamesItem => IsPlanned && Shape is { MetaId.Length: > 0, Resource: { IsVerbatim: false, HasNoItems: false } };
 
     /// <summary>The request whose body is searched for replicas, and the look at those; null for a write that is not searched.</summary>
-    public (PlannedRequest Request, Func<ValueTask> Look)? Examined { get; set; }
+    public (PlannedRequest Request, Func<int, ValueTask> Look)? Examined { get; set; }
 
     // ---- the sites ----
 

@@ -38,6 +38,7 @@ internal sealed class SuspectPaths(ReplicantStore store)
         {
             if (IsReplicant(service, item)) return item == path ? null : Whole();
             var above = store.MetaPathOf(service, item[..slash]);
+            if (above + IdNames.SuffixOf(path) is var formatted && HasReplicas(service, formatted)) above = formatted;
             var id = IdNames.WithoutSuffix(Uri.UnescapeDataString(item[(slash + 1)..]));
             if (IsUnsure(service, above)) return item;
             if (IsAmongNumbers(service, above, id)) return item == path ? null : Whole();

@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
@@ -58,6 +59,8 @@ internal sealed class UnknownPaths(WriteParts parts)
         if (second is not { Record: var record } || !parts.IsShared(record)) return default;
         if (second.Evidence == PathEvidence.Doubtful)
         {
+            // Its adoption will refuse such a write.
+            if (namesSeveralSites && shape.Kind != OperationKind.Delete && shape.MetaId == key.MetaId) return default;
             var text = $"{item} may be the replicant {record.Key.DisplayPath()}, which this request changes at {_site} alone. "
                 + second.AdviceAt(_site);
             request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
@@ -90,7 +93,8 @@ internal sealed class UnknownPaths(WriteParts parts)
         var path = Encoding.ASCII.GetString(exchange.Path);
         if (exchange.About is not null || !path.StartsWith(item, StringComparison.Ordinal)) return false;
         var own = record.Key.ItemPath(record.AddressAt(_site)?.Kind == AddressKind.Elsewhere ? record.LocalIds[_site] : record.Key.MetaId);
-        exchange.ReplacePath(Encoding.ASCII.GetBytes(own + path[item.Length..]), asksForJson: false);
+        var losesSuffix = IdNames.SuffixOf(item).Length > IdNames.SuffixOf(own).Length;
+        exchange.ReplacePath(Encoding.ASCII.GetBytes(own + path[item.Length..]), asksForJson: losesSuffix);
         return true;
     }
 

@@ -14,7 +14,7 @@ internal sealed class LookBesideWrite : IWriteStep
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        await write.Examined!.Value.Look();
+        await write.Examined!.Value.Look(write.Response?.Status ?? 200);
         return null;
     }
 }

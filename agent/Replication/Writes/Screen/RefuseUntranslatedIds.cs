@@ -117,14 +117,20 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
         var isDescribed = other is { Collection.IsConvention: false };
         var collection = record.Key.Collection;
         var name = isDescribed ? other!.Name : IdNames.WithoutSuffix(collection[(collection.LastIndexOf('/') + 1)..]);
-        var kind = own.Collection.IsConvention ? $"the kind with \"collection\": \"{operation.Replicant.Collection}\"" : own.Name;
+        var kind = own.Collection.IsConvention ? $"the kind with {PathsOf(operation.Replicant.Collection)}" : own.Name;
         var field = named.Field.StartsWith($"{FieldPath.Each}.", StringComparison.Ordinal) ? named.Field[3..] : named.Field;
         var advice =
             $"In a profile, give {kind} \"references\": {{\"{field}\": {{\"resource\": \"{name}\", \"dependency\": \"reliance\"}}}}";
-        if (isDescribed) return advice;
-        var suffix = IdNames.SuffixOf(collection);
-        var item = suffix.Length == 0 ? "" : $", \"item\": \"{IdNames.WithoutSuffix(collection)}/{{id}}{suffix}\"";
-        return $"{advice}, and add the kind \"{name}\": {{\"collection\": \"{collection}\"{item}}}";
+        return isDescribed ? advice : $"{advice}, and add the kind \"{name}\": {{{PathsOf(collection)}}}";
+    }
+
+    // The members of a kind, for a collection whose parents have meta-ids.
+    private static string PathsOf(string collection)
+    {
+        var (segments, suffix) = (collection.Split('/'), IdNames.SuffixOf(collection));
+        var path = string.Join(
+            '/', segments.Select(static (one, at) => IdShape.Of(one) == IdKind.Name ? IdNames.WithoutSuffix(one) : $"{{parent{at}}}"));
+        return $"\"collection\": \"{path}{suffix}\"" + (suffix.Length == 0 ? "" : $", \"item\": \"{path}/{{id}}{suffix}\"");
     }
 
     /// <param name="IsCertain">Whether the ids are known to differ. A site that has still to make its replica may give it the same.</param>

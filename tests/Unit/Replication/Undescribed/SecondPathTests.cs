@@ -87,6 +87,20 @@ public sealed class SecondPathTests : TrackerSites
         AssertTitles("first", "");
     }
 
+    [Theory]
+    [InlineData("tea", true)]
+    [InlineData("mate", false)]
+    public async Task A_task_at_one_site_says_that_it_names_a_replicant(string name, bool warns)
+    {
+        Set(tracker => (tracker.PathField, tracker.SendsLocation) = ("title", true));
+        await AskAsync("""POST /items {"title":"tea"}""", Both, 201);
+        (One.Created, One.CreatedStatus) = (_ => (new JsonObject { ["task"] = 7 }, ""), 202);
+
+        var accepted = await AskAsync($$"""POST /swaps {"title":"swap","items":["{{name}}","own"]}""", status: 202);
+        if (warns) AssertSays(accepted, "names the replicant /items/tea", "\"collection\": \"/swaps\"");
+        else AssertQuiet(accepted);
+    }
+
     [Fact]
     public async Task A_sites_own_number_beside_numbered_replicas_costs_no_read()
     {

@@ -26,6 +26,7 @@ public abstract class TrackerSites : IAsyncLifetime
             "teams": { "collection": "/teams", "id": "id" },
             "managers": { "collection": "/managers", "id": "id",
                           "references": { "user_id": { "resource": "users", "dependency": "reliance" } } } } },
+          "listed": { "resources": { "users": { "collection": "/users.json" }, "managers": { "collection": "/managers.json" } } },
           "suffixed": { "resources": {
             "users": { "collection": "/users.json", "item": "/users/{id}.json" },
             "managers": { "collection": "/managers.json", "item": "/managers/{id}.json",
@@ -54,7 +55,7 @@ public abstract class TrackerSites : IAsyncLifetime
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
         foreach (var (site, tracker) in Names.Zip([One, Two]))
         {
-            foreach (var service in (string[])["plain", "documents", "described", "suffixed"])
+            foreach (var service in (string[])["plain", "documents", "described", "listed", "suffixed"])
                 Sites[site].Services[service] = tracker.AnswerAsync;
             Sites[site].Fleets = new InvitedSite(site, Names).Surroundings(Sites.Time);
         }

@@ -63,7 +63,9 @@ public sealed class UnnamedCreateTests : TrackerSites
         AssertSays(await AskAsync(Prices, scope), "later changes may not be replicated", "\"collection\": \"/folders\"");
 
         // Neither of the two is copied, and no deletion is told as complete.
-        AssertSays(await AskAsync("""PATCH /folders/1 {"title":"costs"}""", scope, 422), "may be the replicant", "no copy");
+        var refused = await AskAsync("""PATCH /folders/1 {"title":"costs"}""", scope, 422);
+        AssertSays(refused, "may be the replicant", "no copy");
+        AssertQuiet(refused);
         AssertSays(await AskAsync("DELETE /folders/1"), "may be the replicant", "Site1 alone");
         AssertTitles("prices", "prices");
     }

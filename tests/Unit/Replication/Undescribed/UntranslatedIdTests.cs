@@ -25,6 +25,7 @@ public sealed class UntranslatedIdTests : TrackerSites
     [InlineData("""POST /teams {"title":"t","user":1}""", "user")]
     [InlineData("""POST /teams {"title":"t","team":{"lead_user_ids":[7,1]}}""", "team.lead_user_ids[]")]
     [InlineData("""POST /teams {"title":"t","users":[{"id":1}]}""", "users[].id")]
+    [InlineData("""POST /teams {"title":"t","assigned_to_id":1}""", "assigned_to_id")]
     [InlineData("""POST /teams {"title":"t","boss":META}""", "boss")]
     [InlineData("""POST /teams?user_id=1 {"title":"t"}""", "user_id")]
     [InlineData("""POST /users {"title":"t","parent_id":1}""", "parent_id")]
@@ -134,6 +135,25 @@ public sealed class UntranslatedIdTests : TrackerSites
         var listed = Json(await AskAsync("GET /users.json", Both)).AsArray();
         Assert.Equal(["ann", "visitor"], listed.Select(static user => $"{user!["title"]}"));
         AssertQuiet(await AskAsync($$"""PATCH /users/{{metaId}}.json {"title":"anna"}"""));
+        AssertTitles("anna", "anna visitor");
+    }
+
+    [Fact]
+    public async Task A_profile_that_lacks_the_suffix_of_its_items_still_refuses_a_replicas_number()
+    {
+        NeedSuffixes();
+        Service = "listed";
+        await CreateAnnAsync(Both, "/users.json");
+        AssertSays(await AskAsync("""POST /managers.json {"title":"manager","user_id":1}""", Both, 422), "'user_id'");
+    }
+
+    [Fact]
+    public async Task With_a_suffix_a_name_in_the_place_of_an_id_reaches_all_replicas()
+    {
+        NeedSuffixes();
+        await CreateAnnAsync(Both, "/users.json");
+        One.Route = static path => path == "/users/ann" ? "/users/1" : path;
+        AssertQuiet(await AskAsync("""PUT /users/ann.json {"title":"anna"}"""));
         AssertTitles("anna", "anna visitor");
     }
 
