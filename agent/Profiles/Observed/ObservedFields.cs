@@ -16,6 +16,8 @@ internal sealed class ObservedFields
     private static readonly string[] SecretWords =
         ["token", "secret", "passw", "credential", "privatekey", "private_key", "apikey", "api_key"];
 
+    private static readonly string[] Missed = ["failed", "skipped", "pending", "in-doubt"];
+
     private readonly List<Observation> _writes;
     private readonly ResourceView? _view;
     private readonly List<ImmutableArray<string>> _differing;
@@ -30,7 +32,7 @@ internal sealed class ObservedFields
         _sent = [.. writes.SelectMany(SetBy)];
         _differing =
         [
-            .. writes.Where(static write => write.Kind is null || write.Ending == Ending.Different)
+            .. ExecutedEverywhere(writes).Where(static write => write.Kind is null || write.Ending == Ending.Different)
                 .SelectMany(
                     write => Leaves.Differing(Viewed(write.Here), write.Others.Select(Viewed).Where(static other => other is not null)))
                 .Where(path => !ignored.Contains(path[0]) && !IsSent(Leaves.TextOf(path))).DistinctBy(Leaves.TextOf),
@@ -44,7 +46,7 @@ internal sealed class ObservedFields
     public List<string> Derived => [.. _differing.Where(path => IsSecret(path[^1]) && !IsGenerated(path)).Select(Leaves.TextOf)];
 
     /// <summary>The other fields that differ. Beside a generated secret they may follow from that, which the next run shows.</summary>
-    public List<string> Own => Generated.Count > 0 ? [] : [.. _differing.Where(static path => !IsSecret(path[^1])).Select(Leaves.TextOf)];
+    public List<string> Own => Generated.Count > 0 ? [] : [.. _differing.Where(static path => !IsSecret(path[^1])).SelectMany(Narrowed)];
 
     /// <summary>Whether so many members differ that a list of the users' fields is the shorter one.</summary>
     public bool IsMostlyOwn => Generated.Count == 0 && _differing.DistinctBy(static path => path[0]).Count() > OwnMembersMax;
@@ -69,6 +71,27 @@ internal sealed class ObservedFields
 
     public static bool IsSecret(string name) =>
         name == "key" || Array.Exists(SecretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+
+    // Once a site has missed a change, its replica differs in the user's own fields.
+    private static IEnumerable<Observation> ExecutedEverywhere(List<Observation> writes) =>
+        writes.GroupBy(static write => write.Item).SelectMany(static item => item.TakeWhile(static write =>
+            !Array.Exists(Missed, state => write.Sites.Contains($"={state}", StringComparison.Ordinal))));
+
+    // A site may add an element of its own to a list that users write too. As a whole, that list would no longer reach other sites.
+    private IEnumerable<string> Narrowed(ImmutableArray<string> path)
+    {
+        var ids = from write in _writes
+                  from other in write.Others
+                  let here = JsonTree.At(Viewed(write.Here), path) as JsonArray ?? []
+                  let there = JsonTree.At(Viewed(other), path) as JsonArray ?? []
+                  where here.Count == there.Count
+                  from pair in here.Zip(there)
+                  from inner in Leaves.Differing(pair.First, [pair.Second])
+                  select inner;
+        return ids.ToList() is [_, ..] found && found.TrueForAll(static inner => inner is [var name] && ObservedLinks.IsName(name))
+            ? found.Select(inner => $"{Leaves.TextOf(path)}{FieldPath.Each}.{inner[0]}").Distinct()
+            : [Leaves.TextOf(path)];
+    }
 
     // Many clients send a whole structure, with blanks or with what they have read in the fields that the service sets.
     private IEnumerable<string> SetBy(Observation write) =>

@@ -27,7 +27,7 @@ internal sealed class ObservedKind
             ? null
             : ObservedForm.ViewOf(writes);
         _view = _known?.View ?? found;
-        if (_known is null) AddPaths(item);
+        AddAddress(item);
         NoteKeptByDeletion();
         AddSelfReferences();
         NoteSecretId();
@@ -50,6 +50,13 @@ internal sealed class ObservedKind
     public List<string> Notes { get; } = [];
 
     public static JsonArray ListOf(IEnumerable<string> texts) => [.. texts.Distinct().Select(static text => (JsonNode)text)];
+
+    // A run whose creates were all refused has described their kind without its id.
+    private void AddAddress(string item)
+    {
+        if (_known is null) AddPaths(item);
+        else if (_known is { Id: null, Item.Suffix: not "" } && IdInFormat(_writes[0]) is { } id) Members["id"] = id;
+    }
 
     private void AddPaths(string item)
     {

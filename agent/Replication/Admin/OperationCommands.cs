@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -69,7 +70,7 @@ internal sealed class OperationCommands(
     {
         var id = operation.Id;
         var (site, hasMadeNothing) = (request.Query.GetValueOrDefault("site", _site), request.Parameter("localId") == NoId);
-        var localId = hasMadeNothing ? "" : request.Parameter("localId");
+        var localId = hasMadeNothing ? "" : AddressOf(operation, request.Parameter("localId"));
         if (!operation.Sites.Contains(site)) return ApiRequests.NoMember(_site, site, operation.Sites);
         if (how != Resolve.Skip && operation.IsGivenUp) return GivenUp(operation);
         var (step, resolution) = (operation.StepAt(site), new OperationResolution(id, site, how, how == Resolve.Done ? localId : ""));
@@ -102,6 +103,13 @@ internal sealed class OperationCommands(
 
         return ShowResolved(group, group.Find(id) ?? operation, how, request);
     }
+
+    // Without a profile, what '/tags.json' has made is at '/tags/ID.json'.
+    private static string AddressOf(OperationView create, string id) =>
+        id.Length > 0 && IdNames.SuffixOf(create.Key.Collection) is [_, ..] suffix
+            ? new ReplicaAddress(
+                id, AddressKind.Elsewhere, $"{IdNames.WithoutSuffix(create.Key.Collection)}/{Uri.EscapeDataString(id)}{suffix}").ToString()
+            : id;
 
     private string? WhyNoRetry(OperationView operation, string site) => ResponseRemarks.BlamesDecider(operation.ResultAt(site))
         ? $"{site} has executed the operation, and would do so twice. It has failed at {operation.Decider}: "

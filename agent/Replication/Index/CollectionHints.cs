@@ -20,12 +20,18 @@ internal sealed class CollectionHints
 
     // A null noun stands for all collections of the service.
     private readonly ConcurrentDictionary<(string Service, string? Noun), ImmutableArray<string>> _byNoun = new();
+
+    // The paths above the collections.
+    private readonly ConcurrentDictionary<(string Service, string Path), bool> _above = new();
     private readonly Lock _gate = new();
     private int _count;
 
     public bool HasAny(string service) => _count > 0 && _byNoun.ContainsKey((service, null));
 
     public bool Has(string service, string collection) => _known.ContainsKey((service, collection));
+
+    /// <summary>Whether a collection is anywhere below a path.</summary>
+    public bool HasBelow(string service, string path) => _above.ContainsKey((service, path));
 
     /// <summary>The shape of the ids in all of a collection's paths; null where they have several.</summary>
     public IdKind? ShapeOf(string service, string collection) => _known.GetValueOrDefault((service, collection))?.Shape;
@@ -49,6 +55,8 @@ internal sealed class CollectionHints
                 if (_count == CountMax) return;
                 _count++;
                 _known[place] = known = new(shape, []);
+                for (var above = key.Collection; above.LastIndexOf('/') is > 0 and var slash;)
+                    _above[(key.Service, above = above[..slash])] = true;
                 foreach (var noun in (string?[])[null, IdNames.NounOf(key.Collection)])
                     _byNoun[(key.Service, noun)] = [key.Collection, .. Named(key.Service, noun).Take(SearchedMax - 1)];
             }

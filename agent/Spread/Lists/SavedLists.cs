@@ -44,8 +44,13 @@ internal sealed class SavedLists(IWriteGuard? next) : IWriteGuard
     /// <inheritdoc/>
     public async ValueTask<(Plan Plan, Problem? Refusal)> CheckAsync(PlannedRequest request, Plan plan)
     {
-        if (Find(request, plan) is { } origins && await RefusalAsync(request, plan, origins) is { } refusal) return (plan, refusal);
-        return next?.MayApply(request, plan) == true ? await next.CheckAsync(request, plan) : (plan, null);
+        var origins = Find(request, plan);
+        if (origins is not null && await RefusalAsync(request, plan, origins) is { } refusal) return (plan, refusal);
+
+        // Without a joined list, only the next guard can have asked for this check.
+        return next is not null && (origins is null || next.MayApply(request, plan))
+            ? await next.CheckAsync(request, plan)
+            : (plan, null);
     }
 
     private static string KeyOf(in PlannedRequest request) => $"{request.Service} {PathOf(request).TrimEnd('/')}";

@@ -22,6 +22,40 @@ public class ObservedServiceTests
     }
 
     [Fact]
+    public void A_collection_with_a_format_suffix_gets_its_items_path_and_its_wrapped_id()
+    {
+        var ann = See("POST", "/users.json", "{'user':{'login':'ann'}}", "/users.json/1929220131120248", "{'user':{'id':1,'login':'ann'}}");
+        (ann.MetaId, ann.LocalId) = ("1929220131120248", "1");
+        See("POST", "/issues.json", "{'issue':{'assigned_to_id':1,'priority':1}}").Status = 422;
+        var kinds = Profile().Resources;
+        var users = kinds["users"];
+        Assert.Equal(("/users.json", "/users/{id}.json", "user.id"), (users.Collection.Text, users.Item.Text, users.Id?.Text));
+        Assert.Equal("/issues/{id}.json", kinds["issues"].Item.Text);
+        Assert.Equal([("issue.assigned_to_id", "users")], kinds["issues"].References.Select(one => (one.Field.Text, one.Resource)));
+    }
+
+    [Fact]
+    public void A_sites_own_element_makes_only_its_id_site_specific()
+    {
+        See("POST", "/folders", "{'id':'a'}", "/folders/a", "{'id':'a','devices':[{'deviceID':'ONE','via':''}]}").Others =
+            [new(200, Json("{'id':'a','devices':[{'deviceID':'TWO','via':''}]}"))];
+        Assert.Equal(["devices[].deviceID"], Profile().Resources["folders"].SiteSpecific.Select(field => field.Text));
+    }
+
+    [Fact]
+    public void What_a_failed_change_has_left_different_is_not_site_specific()
+    {
+        See("PUT", "/keys/a", "", "/keys/a", "{'value':'1','index':7}").Others = [new(200, Json("{'value':'1','index':3}"))];
+        foreach (var sites in (string[])["Site1=applied; Site2=failed", "Site1=applied; Site2=applied"])
+        {
+            var change = See("PUT", "/keys/a", "", "/keys/a", "{'value':'2','index':8}");
+            (change.Sites, change.Others) = (sites, [new(200, Json("{'value':'1','index':3}"))]);
+        }
+
+        Assert.Equal(["index"], Profile().Resources["keys"].SiteSpecific.Select(field => field.Text));
+    }
+
+    [Fact]
     public void Names_that_the_client_has_chosen_become_variables_and_other_paths_keep_their_conventions()
     {
         See("PUT", "/db2").IsRefused = true;

@@ -11,9 +11,10 @@ namespace Cheops.Tests.Unit.Replication;
 internal static class OperatorCommands
 {
     /// <summary>Gives a command, which must succeed.</summary>
-    public static async Task SayAsync(this SimulatedSites sites, string site, string path)
+    public static async Task SayAsync(this SimulatedSites sites, string site, string path, params (string Name, string Value)[] query)
     {
-        var request = new ApiRequest(HttpMethod.Post, path, ImmutableDictionary<string, string>.Empty, MayChange: true);
+        var parameters = query.ToImmutableDictionary(static one => one.Name, static one => one.Value);
+        var request = new ApiRequest(HttpMethod.Post, path, parameters, MayChange: true);
         var answer = await sites.WithTimeAsync(sites[site].Replication!.Api.AnswerAsync(request).AsTask());
         Assert.True(answer.Status == 200, Encoding.UTF8.GetString(answer.Body.Span));
     }

@@ -210,6 +210,17 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
             && parts.IsSharedHere(record);
     }
 
+    // The replicants that a write of an undescribed path may change. A deletion may take all that is below its path.
+    private ImmutableArray<Replicant> MembersAt(in PlannedRequest request)
+    {
+        var (service, method, index) = (request.Service, request.Exchange.Request.Method, parts.Index);
+        var path = request.Exchange.Path;
+        var isDeep = method == HttpMethod.Delete && index.Store.Hints.Collections.HasBelow(service, index.AddressOf(service, path));
+        return method != HttpMethod.Post && (isDeep || index.MayBeCollection(service, path))
+            ? index.ListCollection(service, path, withNested: isDeep)
+            : [];
+    }
+
     private void WarnOfOthers(PlannedRequest request, Plan plan, ResourceProfile resource)
     {
         var (exchange, service) = (request.Exchange, request.Service);
@@ -231,9 +242,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
             var scope = parts.Policies.Of(above.Operator).HasUnlistedSites ? "of its fleet" : string.Join(" & ", above.Sites);
             Warn($"this request is below a replicant, and does not reach all of its sites. Give it the scope {scope}{advice}");
         }
-        else if (resource.Collection.IsConvention && exchange.Request.Method != HttpMethod.Post
-            && parts.Index.MayBeCollection(service, exchange.Path)
-            && parts.Index.ListCollection(service, exchange.Path) is var members && MissesSites(members))
+        else if (resource.Collection.IsConvention && MembersAt(request) is var members && MissesSites(members))
         {
             var sites = string.Join(", ", members.SelectMany(member => member.Sites).Distinct().Order(StringComparer.Ordinal));
             var advice = exchange.Request.Method == HttpMethod.Delete

@@ -19,7 +19,7 @@ internal sealed class SuspectPaths(ReplicantStore store)
     /// <summary>Whether a request may be such a write; false is certain. It never blocks.</summary>
     public bool MayApply(in PlannedRequest request) => store.MayHaveUncertain(request.Service)
         || (_hints.MayHaveCollections(request.Service) && request.Match is { Kind: not PathKind.Collection, Resource: { } kind }
-            && SecondPaths.MayHave(kind));
+            && SecondPaths.MayHave(kind) && !IsCreateBesideReplicas(request));
 
     /// <summary>The part of a write's path that ends in the suspect item; null for none.</summary>
     /// <param name="request">The request.</param>
@@ -66,6 +66,9 @@ internal sealed class SuspectPaths(ReplicantStore store)
         var isUsual = IdShape.Of(id) == IdKind.Name ? mayCreate : _hints.Collections.ShapeOf(service, above) == IdShape.Of(id);
         return isAlwaysRead || !isUsual ? item : null;
     }
+
+    private bool IsCreateBesideReplicas(in PlannedRequest request) =>
+        request.Exchange.Request.Method == HttpMethod.Post && store.IsCollection(request.Service, request.Exchange.Path);
 
     private bool IsReplicant(string service, string item) => store.AtItem(service, Encoding.ASCII.GetBytes(item)) is not null;
 

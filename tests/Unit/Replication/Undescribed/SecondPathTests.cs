@@ -102,6 +102,15 @@ public sealed class SecondPathTests : TrackerSites
     }
 
     [Fact]
+    public async Task A_deletion_far_above_a_replicant_says_that_it_reaches_one_site()
+    {
+        await AskAsync("""POST /tree/dir/sub/items {"title":"tea"}""", Both, 201);
+        foreach (var folder in (string[])["/tree/dir", "/tree/other"]) One.Items[folder] = new JsonObject { ["title"] = "folder" };
+        AssertQuiet(await AskAsync("DELETE /tree/other"));
+        AssertSays(await AskAsync("DELETE /tree/dir"), "has replicants at Site1, Site2");
+    }
+
+    [Fact]
     public async Task A_sites_own_number_beside_numbered_replicas_costs_no_read()
     {
         await AskAsync("""POST /items {"title":"tea"}""", Both, 201);

@@ -1,3 +1,5 @@
+using Cheops.Agent.Api;
+
 namespace Cheops.Tests.Unit.Replication.Undescribed;
 
 /// <summary>An id in a request names the same resource at each site, or the request is refused.</summary>
@@ -155,6 +157,21 @@ public sealed class UntranslatedIdTests : TrackerSites
         One.Route = static path => path == "/users/ann" ? "/users/1" : path;
         AssertQuiet(await AskAsync("""PUT /users/ann.json {"title":"anna"}"""));
         AssertTitles("anna", "anna visitor");
+    }
+
+    [Fact]
+    public async Task With_a_suffix_the_id_that_a_person_gives_leads_to_the_replica()
+    {
+        NeedSuffixes();
+        Sites["Site2"].Services[Service] = async asked =>
+            await Two.AnswerAsync(asked) is var response && asked.FirstLine.StartsWith("POST", StringComparison.Ordinal) ? null : response;
+        var create = await AskAsync("""POST /users.json {"title":"ann"}""", Both, 201);
+        await Sites.PassAsync(10_000);
+        await Sites.SayAsync(
+            "Site1", $"{ReplicationPaths.Operations}/{create.Field("Cheops-Operation")}/done", ("site", "Site2"), ("localId", "2"));
+
+        await AskAsync("DELETE /users/1.json");
+        AssertTitles("", "visitor");
     }
 
     [Fact]
