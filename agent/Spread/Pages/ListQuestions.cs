@@ -71,6 +71,9 @@ internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest reques
     /// <summary>Whether a site's service shows no resource at a path.</summary>
     public async Task<bool> LacksAsync(string site, string path)
     {
+        // A HEAD keeps a large resource off the link, but not every service knows that method.
+        using var head = new AskedSite(site, await siteClient.AskAsync(request, site, Beside(path) with { IsHead = true }));
+        if (head.Has) return false;
         using var asked = new AskedSite(site, await siteClient.AskAsync(request, site, Beside(path)));
         return !asked.Has;
     }

@@ -49,7 +49,10 @@ public sealed class PowerDnsProfileTests(DnsServers servers) : BuiltInProfileTes
         // The id has the underscore as =5F.
         await SendAsync(1, Both, "POST", Zones, $$"""{"name":"_{{Name}}.org.","kind":"Native"}""");
         var byName = await Sites.SendAsync(1, null, "DELETE", $"{Zones}/_{Name}.org.", null);
-        Assert.Contains("its recorded path is", byName.Body, StringComparison.Ordinal);
+        Assert.Equal(204, byName.Status);
+        await AllIsWellAsync();
+        foreach (var site in (int[])[1, 2])
+            Assert.DoesNotContain($"_{Name}.org.", (await Sites.SendAsync(site, null, "GET", Zones, null)).Body, StringComparison.Ordinal);
     }
 
     [Fact]
