@@ -98,7 +98,8 @@ public sealed class JoinedDocumentsTests : ListingSites
         var saved = await SaveAsync(service, method, scope, edited.ToJsonString(new() { WriteIndented = true }));
         Assert.Equal(422, Status(saved));
         Assert.Contains("\"ofEverySite\": [\"/flows\"]", (string)JsonNode.Parse(saved.Content)!["detail"]!, StringComparison.Ordinal);
-        Assert.DoesNotContain(Names.SelectMany(name => Sites[name].Log), one => !one.Asked.FirstLine.StartsWith('G'));
+        Assert.DoesNotContain(
+            Names.SelectMany(name => Sites[name].Log), one => one.Asked.FirstLine.Split(' ')[0] is not ("GET" or "HEAD"));
     }
 
     [Theory]
