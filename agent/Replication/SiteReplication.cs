@@ -138,7 +138,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             GoneSites = parts.GoneSites,
         };
         Protocol = parts.Protocol(shared);
-        var comparison = new FullComparison(context, groups, instance, probe);
+        var comparison = new FullComparison(context, groups, instance, probe, Index.Handovers);
         var observer = new LocalObserver(context, groups, Index, viewer, activity, probe, BroadWrites);
         var verdictCalls = new VerdictCalls(context, observer);
         var judge = new ReplicaJudge(context, groups, Index.Notes, observer, verdictCalls, comparison, instance.Operations.Random);

@@ -144,7 +144,9 @@ internal sealed class AttemptRunner(
         if (await WhyNotSentAsync(attempt, check) is { } unsent) return new(unsent);
 
         (job, var reply) = await SendAsync(attempt, check);
-        var isDone = reply.Response is { } response && IsSuccess(response, job, isRepetition: retry.MayBeExecuted)
+
+        // A person who retries a deletion in doubt cannot take back its first request.
+        var isDone = reply.Response is { } response && IsSuccess(response, job, isRepetition: retry.MayBeExecuted || job.IsConfirmed)
             && await IsUndeletedAsync(job, reply, cancellation) == false;
         var isBlocked = !arePredecessorsDone && !isDone && reply.Response is { Status: >= 400 and < 500 } refusal
             && await execution.IsBlockedByPredecessorAsync(job.Operation, refusal);

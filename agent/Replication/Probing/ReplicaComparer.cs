@@ -168,7 +168,8 @@ internal sealed class ReplicaComparer(
         var ignored = IgnoredFields(resource, record, differs.IsReplica);
 
         // A count of writes must not keep a replicant from leaving &~, or from coming back to it.
-        if (index.Handovers.Find(key) is not null) ignored = ignored.AddRange(ReplicaContents.CountersIn(resource, content));
+        if (index.Handovers.Find(key) is not null || (record is not null && query.OnBehalfOf.Operator == Operation.Mergeable))
+            ignored = ignored.AddRange(ReplicaContents.CountersIn(resource, content));
         var found = instance.Contents.Compare(resource, key, record, ignored, content, wanted).Differences();
         return found.IsEmpty ? differs with { Condition = ReplicaCondition.Same } : differs with { Detail = string.Join(", ", found) };
     }

@@ -18,7 +18,8 @@ namespace Cheops.Agent.Replication.Reconciliation;
 /// <remarks>
 /// A verdict uses it where a member has 0.2.0. Such an agent needs a <c>Digests.Samples</c> other than 0, or it compares every minute.
 /// </remarks>
-internal sealed class FullComparison(ReplicationContext context, GroupRegistry groups, LocalInstance instance, ReplicaProbe probe)
+internal sealed class FullComparison(
+    ReplicationContext context, GroupRegistry groups, LocalInstance instance, ReplicaProbe probe, HandoverGate handovers)
 {
     private static readonly byte[] NoFields = "{}"u8.ToArray();
 
@@ -73,6 +74,9 @@ internal sealed class FullComparison(ReplicationContext context, GroupRegistry g
 
         // The body's size stays 0, as released agents send it.
         reader = reader with { HasBody = true, Body = NoFields };
+
+        // A site that has just lost its data does not know of a handover, in which counts of writes are not compared.
+        if (handovers.Find(record.Key) is not null) reader = reader with { Operator = Operation.Mergeable };
         var exists = new ContentProbe(reader, Comparison.GivenFields, null);
         if (!record.LocalIds.TryGetValue(site, out var localId))
             return (exists, $"{site} has no replica to compare with: run the command at {string.Join(" or ", record.LocalIds.Keys)}");

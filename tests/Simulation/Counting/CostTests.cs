@@ -28,9 +28,12 @@ public sealed class CostTests
         var slow = new Setting("slow services", 3, 3, RoundTripMs: 2) { ServiceTime = TimeSpan.FromMilliseconds(200) };
         byte[] Create(int number) => Costs.Write($"POST {collection}", $"Site1 {by} Site2 {by} Site3", $"n{number}", 0);
 
-        // No preflight has read the name with '&~', so a following site makes two requests for each of the first site's.
+        // No preflight has read the name with '&~', so a following site reads it itself, after the first site's response.
         var lagMs = by == "&~" ? (OfferedSeconds * 1_000) + (2 * WriteLoad.BurstMaxMs) : 0;
-        var (best, twice) = (Offer(slow, perSecond: 500, Create, lagMs), Offer(slow, perSecond: 1_000, Create, lagMs));
+
+        // The deciding site reads an item's name too, which takes a further service time.
+        var rate = collection == "/items" ? 300 : 500;
+        var (best, twice) = (Offer(slow, perSecond: rate, Create, lagMs), Offer(slow, perSecond: 2 * rate, Create, lagMs));
 
         Assert.Equal(0, best.Refused);
         Assert.InRange(twice.Carried, best.Carried, 1.5 * best.Carried);

@@ -15,7 +15,7 @@ internal static class Costs
 
     private static readonly Cost OfCreate = new()
     {
-        Kilobytes = 300,
+        Kilobytes = 310,
         ServiceRequests = 3.05,
         TablePuts = 10.05,
         PathMatches = 8.05,

@@ -80,10 +80,18 @@ internal sealed class UnnamedCreates(ReplicationContext context, ReplicaIds ids,
         ProfileAdvice.ItemLine(create.Replicant.Collection, null, null));
 
     // The collections of different parents behave alike.
-    private static ReplicantKey KindOf(DecodedOperation create) => new(
-        create.Replicant.Service,
-        string.Join('/', create.Replicant.Collection.Split('/').Select(static part => IdShape.Of(part) == IdKind.Name ? part : "")),
-        "");
+    private static ReplicantKey KindOf(DecodedOperation create)
+    {
+        var path = create.Replicant.Collection;
+        foreach (var segment in path.AsSpan().Split('/'))
+        {
+            if (IdShape.Of(path.AsSpan(segment)) == IdKind.Name) continue;
+            path = string.Join('/', path.Split('/').Select(static part => IdShape.Of(part) == IdKind.Name ? part : ""));
+            break;
+        }
+
+        return new(create.Replicant.Service, path, "");
+    }
 
     // A careless service executes an action for a GET too, and most words below an item are actions.
     private bool MayBeCollection(DecodedOperation create) => create.ResourceProfile!.Collection.IsConvention

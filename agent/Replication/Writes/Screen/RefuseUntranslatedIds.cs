@@ -62,7 +62,8 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
     private static async Task ReadAsync(WriteContext write, Func<NamedValue, bool> isWanted)
     {
         var (operation, type) = (write.Operation, write.Operation.MediaType());
-        if (ValueReader.InParameters(operation.Query.TrimStart('?')).Any(value => IdNames.IsId(value.Name) && isWanted(value))) return;
+        if (operation.Query is [_, .. var query] && ValueReader.InParameters(query).Any(one => IdNames.IsId(one.Name) && isWanted(one)))
+            return;
         if (type == Forms.Encoded && ValueReader.InParameters(Encoding.UTF8.GetString(operation.Body.Span)).Any(isWanted)) return;
         if (!RequestBodies.IsJson(type)) return;
 
