@@ -22,6 +22,7 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
     private readonly Voters _voters;
     private readonly double _drawnShare;
     private int _drawnTimeout;
+    private long _latestTerm;
 
     private DotNextElection(ElectionSettings settings, IElectorate electorate, Voters voters)
         : base(new Configuration(settings))
@@ -124,6 +125,18 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
     {
         await StopAsync(CancellationToken.None);
         Dispose();
+    }
+
+    /// <summary>Notes a term that a follower has named, and gives the latest that any has.</summary>
+    /// <remarks>
+    /// DotNext discards the responses that come after a majority's. So every follower reports a later term: the one that has it would
+    /// otherwise reject this leader's entries for as long as another responds first.
+    /// </remarks>
+    internal long LatestTermWith(long named)
+    {
+        var latest = Volatile.Read(ref _latestTerm);
+        if (named > latest) Interlocked.CompareExchange(ref _latestTerm, named, latest);
+        return Math.Max(named, latest);
     }
 
     private void ShortenTimeout()

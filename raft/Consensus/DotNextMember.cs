@@ -61,7 +61,8 @@ internal sealed class DotNextMember(IElectorate electorate, DotNextElection elec
     Task<Result<ReplicationStatus>> IRaftClusterMember.AppendEntriesAsync<TEntry, TList>(
         long term, TList entries, long prevLogIndex, long prevLogTerm, long commitIndex, CancellationToken token)
     {
-        if (electorate.SendHeartbeat(site, term) is not { } termThere) return Task.FromException<Result<ReplicationStatus>>(Unavailable());
+        if (electorate.SendHeartbeat(site, term) is not { } named) return Task.FromException<Result<ReplicationStatus>>(Unavailable());
+        var termThere = election.LatestTermWith(named);
         var result = termThere > term ? HeartbeatResult.Rejected : HeartbeatResult.ReplicatedWithLeaderTerm;
         return Task.FromResult(new Result<ReplicationStatus> { Term = termThere, Value = new() { Result = result, LastIndex = 0 } });
     }

@@ -190,8 +190,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     }
 
     // Terms never fall along the log. So the entry is lost for good, although nothing may take its index for a long time.
-    private bool IsSuperseded((long Index, long Term) entry) =>
-        _log.CommitIndex is var committed && committed < entry.Index && _log.TermOf(committed) > entry.Term;
+    private bool IsSuperseded((long Index, long Term) entry) => _log.TermOf(Math.Min(_log.CommitIndex, entry.Index)) > entry.Term;
 
     /// <summary>Another member proposes an entry, and this site leads; answered when it is committed, or could not be in time.</summary>
     /// <remarks>A refusal other than <see cref="GroupRefusal.Unable"/> says that nothing was appended, so the member may retry.</remarks>

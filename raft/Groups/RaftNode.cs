@@ -14,18 +14,19 @@ internal sealed class RaftNode : IElectorate
     private readonly GroupNode _group;
     private readonly Ballot _ballot;
     private readonly HashSet<string> _grantingPreVote;
+    private readonly long _nextTerm;
     private volatile Leadership? _leadership;
     private volatile Leadership? _abdicated;
 
     /// <summary>Makes a node that does nothing yet.</summary>
     /// <param name="skipsPreVote">
     /// Whether each voter's first pre-vote is taken as granted, where it is reached: it fell asleep together with this site, or the group
-    /// is new. Should one lead by now after all, it does in a term that is no earlier than the vote's.
+    /// is new. That holds for the next term only. Should one lead by now after all, it does in a term that is no earlier than the vote's.
     /// </param>
     public RaftNode(GroupNode group, ElectionSettings settings, GroupLog log, ElectionFactory elections, bool skipsPreVote)
     {
         (_group, Settings, _ballot) = (group, settings, new Ballot(settings.Voters.Length));
-        _grantingPreVote = skipsPreVote ? [.. settings.Voters] : [];
+        (_grantingPreVote, _nextTerm) = (skipsPreVote ? [.. settings.Voters] : [], log.Term + 1);
         Election = elections(settings, log, this);
     }
 
@@ -68,7 +69,7 @@ internal sealed class RaftNode : IElectorate
         // The vote that may follow must have time for the link as it is now.
         if (IsHere(voter)) Election.SetElectionTime(_group.CampaignTime);
         bool isGranted;
-        lock (_grantingPreVote) isGranted = _grantingPreVote.Remove(voter);
+        lock (_grantingPreVote) isGranted = candidacy.Term == _nextTerm && _grantingPreVote.Remove(voter);
         if (IsHere(voter) || (isGranted && _group.IsReachable(voter))) return new VoteResponse(candidacy.Term - 1, VoteResult.Granted);
         if (await AskAsync(voter, GroupFrameKind.PreVote, candidacy, cancellation) is not { } response) return null;
         return new VoteResponse(response.A, (VoteResult)Math.Min(response.B, (long)VoteResult.RefusedByLeader));

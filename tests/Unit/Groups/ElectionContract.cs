@@ -204,6 +204,24 @@ public abstract class ElectionContract : IAsyncLifetime
         Assert.Equal((term, "A"), (_log.Term, _election.Leader));
     }
 
+    [Theory]
+    [InlineData("B")]
+    [InlineData("C")]
+    public async Task A_leader_steps_down_for_a_later_term_of_one_follower_although_a_majority_has_responded_before(string ahead)
+    {
+        await LeadAsync();
+        var (ended, rounds) = (_election.LeadEnded, 0);
+        _voters.Heartbeat = (follower, term) =>
+        {
+            if (follower != ahead) return term;
+            Thread.Sleep(2);
+            Interlocked.Increment(ref rounds);
+            return 5;
+        };
+        await UntilAsync(() => ended.IsCancellationRequested || rounds > 100);
+        Assert.Equal((true, 5), (ended.IsCancellationRequested, _log.Term));
+    }
+
     [Fact]
     public async Task A_leader_follows_a_later_one()
     {

@@ -1,5 +1,6 @@
 using Cheops.Proto.Operations;
 using Cheops.Raft;
+using Cheops.Raft.Consensus;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Protocol;
 
@@ -45,6 +46,20 @@ public sealed class RaftElectionTests : IAsyncLifetime
         await _cluster.UntilAsync(() => _cluster.Machine("C", id).Entries is ["one", "two", "three"], "C follows again");
         Assert.Equal(("A", term), (group.Status.Leader, group.Status.Term));
         Assert.Equal(("A", term), (lonely.Status.Leader, lonely.Status.Term));
+    }
+
+    [Fact]
+    public async Task A_member_of_a_new_group_skips_the_pre_vote_only_for_the_first_term()
+    {
+        var group = (ReplicaGroup)await _cluster.FoundAsync("A", "B", "C");
+        var asked = new List<long>();
+        _cluster.Network.Sent = (_, _, frame) => asked.AddRange(frame.Kind == GroupFrameKind.PreVote ? [frame.A] : []);
+        var node = await _cluster.RunAsync(group.Node.WakeAsync(campaigns: true, default).AsTask());
+
+        // Its timer expires late, after another member was elected in the first term.
+        await _cluster.RunAsync(((IElectorate)node).AskForPreVoteAsync("B", new Candidacy(2, 1, 1), default));
+        await _cluster.ProposeAsync(group, "one");
+        Assert.Equal([2], asked);
     }
 
     [Fact]
