@@ -26,19 +26,22 @@ internal sealed class AcceptedChanges(string site, SiteClient siteClient)
         if (request.Exchange.Request.Method is not (HttpMethod.Delete or HttpMethod.Patch) || accepting is not SitePlan first) return null;
 
         // After a deletion, the accepting site no longer shows whether it had the resource.
-        if (request.Exchange.Request.Method == HttpMethod.Patch && await HasAsync(request, first.Site)) return null;
-        var others = later.OfType<SitePlan>().Take(AskedMax).Select(static plan => plan.Site).ToArray();
-        var at = Array.IndexOf(await Task.WhenAll(others.Select(other => HasAsync(request, other))), true);
-        return at < 0 ? null : WarningHeader.Of(
+        if (request.Exchange.Request.Method == HttpMethod.Patch && await HasAsync(request, first.Site) == true) return null;
+        var others = later.OfType<SitePlan>().Select(static plan => plan.Site).ToArray();
+        var shown = await Task.WhenAll(others.Select(async (other, at) => at < AskedMax ? await HasAsync(request, other) : null));
+        var holder = Array.IndexOf(shown, true) is >= 0 and var sure ? sure : Array.IndexOf(shown, null);
+        return holder < 0 ? null : WarningHeader.Of(
             site,
-            $"{first.Site} has accepted the request (202), so it did not go on. {others[at]} has a resource at this path, which is "
-            + $"unchanged. To change that, use the scope {others[at]}");
+            $"{first.Site} has accepted the request (202), so it did not go on. {others[holder]} "
+            + $"{(shown[holder] is null ? "may have" : "has")} a resource at this path, which is unchanged. "
+            + $"To change that, use the scope {others[holder]}");
     }
 
-    private async Task<bool> HasAsync(PlannedRequest request, string at)
+    // Null when the site does not say.
+    private async Task<bool?> HasAsync(PlannedRequest request, string at)
     {
         var question = new Question(request.Exchange.Target.ToArray()) { TimeMaxMs = Timeouts.ProbeMs };
         using var asked = new OwnedCall(await siteClient.AskAsync(request with { Kept = null }, at, question));
-        return asked.Status == 200;
+        return asked.Status is 0 or 429 or (>= 500 and not 501) ? null : asked.Status == 200;
     }
 }

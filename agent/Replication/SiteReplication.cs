@@ -267,6 +267,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Sender = sender,
             DryRuns = dryRuns,
             Preflight = preflight,
+            Names = names,
             Probe = probe,
             Repairs = repairs,
             Reconciler = Checking.Reconciler,

@@ -117,7 +117,7 @@ internal static class ObservedLinks
 
     // A client has a site's own number if the create's response was not translated. Any field may have that by chance.
     private static bool PointsTo(string field, Observation create) =>
-        IdNames.NounsOf(field.Split('.')[^1], field.EndsWith(FieldPath.Each, StringComparison.Ordinal))
+        IdNames.NounsOf(IdNames.WordsOf(field.Split('.')[^1]), field.EndsWith(FieldPath.Each, StringComparison.Ordinal))
             .Contains(IdNames.NounOf(create.Path.TrimEnd('/')));
 
     private static IEnumerable<(string Field, string Value)> IdsIn(ReadOnlyMemory<byte> body) =>

@@ -104,12 +104,7 @@ internal sealed class OperationCommands(
         return ShowResolved(group, group.Find(id) ?? operation, how, request);
     }
 
-    // Without a profile, what '/tags.json' has made is at '/tags/ID.json'.
-    private static string AddressOf(OperationView create, string id) =>
-        id.Length > 0 && IdNames.SuffixOf(create.Key.Collection) is [_, ..] suffix
-            ? new ReplicaAddress(
-                id, AddressKind.Elsewhere, $"{IdNames.WithoutSuffix(create.Key.Collection)}/{Uri.EscapeDataString(id)}{suffix}").ToString()
-            : id;
+    private static string AddressOf(OperationView create, string id) => id.Length > 0 ? create.Key.LocalIdFor(id) : id;
 
     private string? WhyNoRetry(OperationView operation, string site) => ResponseRemarks.BlamesDecider(operation.ResultAt(site))
         ? $"{site} has executed the operation, and would do so twice. It has failed at {operation.Decider}: "

@@ -28,7 +28,7 @@ internal sealed class NamedIds
         (_hints, _service, _left) = (hints, request.Service, SearchedSizeOf(request.Exchange.Request));
         InPath = [.. Encoding.ASCII.GetString(request.Exchange.Path).Split('/').Reverse().Select(Uri.UnescapeDataString)];
         InPath.ForEach(Add);
-        foreach (var named in ValueReader.InParameters(Encoding.ASCII.GetString(TargetParts.QueryOf(request.Exchange.Target))))
+        foreach (var named in ValueReader.InQuery(Encoding.ASCII.GetString(TargetParts.QueryOf(request.Exchange.Target))))
         {
             if (!IdShape.IsCounted(named.Value)) Add(named.Value);
         }

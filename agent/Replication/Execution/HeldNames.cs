@@ -31,7 +31,7 @@ internal sealed class HeldNames(
         var (job, operation, retry) = (attempt.Job, attempt.Operation, attempt.Retry);
         foreach (var id in IdsOf(job).Where(id => !IsReplica(job, id)))
         {
-            var path = job.View.Key.ItemPath(id);
+            var path = PathOf(job, id);
             var read = await ReadAsync(attempt, path);
             if (read is null or { Status: not (500 or 501) } && ServiceStatus.IsBusy(read?.Status ?? 503))
             {
@@ -74,9 +74,11 @@ internal sealed class HeldNames(
         if (!kind.Collection.IsConvention) return [];
         var ids = PathCandidates.RequestedIds(kind, view.Key.Collection, operation.Body);
         return job.Decides ? ids
-            : view.ResultAt(view.Decider) is { LocalId: [_, ..] made } ? ids.Where(id => view.Key.ItemPath(id) == view.Key.ItemPath(made))
+            : view.ResultAt(view.Decider) is { LocalId: [_, ..] made } ? ids.Where(id => PathOf(job, id) == view.Key.ItemPath(made))
             : [];
     }
+
+    private static string PathOf(ExecutionJob job, string id) => job.View.Key.ItemPath(job.View.Key.LocalIdFor(id));
 
     // At a following site the index has the create's own replicant already, without a replica.
     private bool IsReplica(ExecutionJob job, string id) => job.Decides

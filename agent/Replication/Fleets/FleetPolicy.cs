@@ -66,6 +66,7 @@ internal sealed class FleetPolicy(
         .Without<RecordReferences>("the copy in the edition records what its numbers name (ReplicaCopier)")
         .Without<PreflightReferences>(FollowersReport)
         .Without<PreflightCreate>(FollowersReport)
+        .Without<ReadOwnName>(FollowersAdopt)
         .Without<AdoptExisting>(FollowersAdopt)
         .Without<AdoptEqual>(FollowersAdopt)
         .Without<CheckReplica>("the executor checks the replica's identity at each site, and a follower deletes only what it holds")

@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
@@ -14,6 +15,11 @@ internal static class ReplicantPaths
 
     /// <summary>The request path of a replicant by its meta-id.</summary>
     public static string ItemPath(this ReplicantKey key) => key.ItemPath(key.MetaId);
+
+    /// <summary>The local id of a replica with an id, which has the path where the collection has a suffix.</summary>
+    public static string LocalIdFor(this ReplicantKey key, string id) => IdNames.SuffixOf(key.Collection).Length == 0
+        ? id
+        : new ReplicaAddress(id, AddressKind.Elsewhere, IdNames.ItemPathOf(key.Collection, id)).ToString();
 
     /// <summary>Whether a key's collection lies below a replicant's path.</summary>
     public static bool IsBelow(this ReplicantKey key, ReplicantKey item) =>

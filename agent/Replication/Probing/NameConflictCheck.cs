@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Probing;
@@ -31,6 +32,8 @@ internal sealed class NameConflictCheck(
         var (site, key) = (context.Site, create.Replicant);
         if (HasChosenName(create))
         {
+            free.Forget(key);
+
             // A resource that is the replicant already is changed with it.
             if (ReplicantOf(create) is not null) return null;
             var read = await reader.GetAsync(create, key.ItemPath(), ReadOptions.Outline, cancellation);
@@ -58,6 +61,23 @@ internal sealed class NameConflictCheck(
                 HasAnotherId = true,
             }
             : RefusalOfUser(create, found.LastReply);
+    }
+
+    /// <summary>Reads the name of a create of this site's own client, and notes it if it is free. The executor judges all else.</summary>
+    public async Task NoteIfFreeAsync(DecodedOperation create)
+    {
+        free.Forget(create.Replicant);
+        if (ReplicantOf(create) is not null || TenantMarks.Of(create) is not null) return;
+        using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
+        try
+        {
+            var read = await reader.GetAsync(create, create.Replicant.ItemPath(), ReadOptions.Outline, deadline.Token);
+            if (read.Response is { Status: 404 }) free.Note(create.Replicant);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The executor reads the name again.
+        }
     }
 
     /// <summary>The refusal for a reply that shows that this site's service may not know a client's credential; else null.</summary>

@@ -120,6 +120,7 @@ internal static class CommonPhases
             steps.ReadDeletedName,
             steps.AdoptEqual,
             steps.PreflightCreate,
+            steps.ReadOwnName,
             steps.AwaitNeedsOfOthers)
 
         // Has the group decide the operation.

@@ -46,6 +46,8 @@ internal sealed record WriteParts
 
     public required Preflight Preflight { get; init; }
 
+    public required NameConflictCheck Names { get; init; }
+
     public required ReplicaProbe Probe { get; init; }
 
     public required RepairExecutor Repairs { get; init; }

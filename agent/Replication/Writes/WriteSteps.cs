@@ -140,7 +140,9 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public AdoptEqual AdoptEqual { get; } = new();
 
-    public PreflightCreate PreflightCreate => new(parts.Preflight, parts.DryRuns, parts.Repairs);
+    public ReadOwnName ReadOwnName => new(parts.Names);
+
+    public PreflightCreate PreflightCreate => new(parts.Preflight, parts.DryRuns, parts.Repairs, ReadOwnName);
 
     public AwaitNeedsOfOthers AwaitNeedsOfOthers { get; } = new();
 

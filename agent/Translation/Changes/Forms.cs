@@ -14,7 +14,14 @@ internal static class Forms
 
     /// <summary>A parameter's decoded name, without the brackets by which some forms mark a list.</summary>
     public static string NameOf(string parameter) =>
-        Decode(parameter.Split('=')[0]) is var name && name.EndsWith(FieldPath.Each, StringComparison.Ordinal) ? name[..^2] : name;
+        KeyOf(parameter) is var name && name.EndsWith(FieldPath.Each, StringComparison.Ordinal) ? name[..^2] : name;
+
+    /// <summary>A parameter's decoded name, with all its brackets.</summary>
+    public static string KeyOf(string parameter) => Decode(parameter.Split('=')[0]);
+
+    /// <summary>The members and lists that a key names: <c>team[users][0][id]</c> is <c>team.users[].id</c>.</summary>
+    public static List<string> PlaceOf(string key) =>
+        [.. key.Split('[').Select(static one => one.TrimEnd(']') is var step && !step.All(char.IsAsciiDigit) ? step : FieldPath.Each)];
 
     /// <summary>A parameter's decoded value; empty for none.</summary>
     public static string ValueOf(string parameter) => parameter.Split('=', 2) is [_, var value] ? Decode(value) : "";

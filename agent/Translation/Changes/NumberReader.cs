@@ -16,12 +16,10 @@ namespace Cheops.Agent.Translation.Changes;
 /// </summary>
 internal sealed class NumberReader
 {
-    // A part's headers and a number fit into this, so a multipart form is searched with so much of the previous piece.
-    private const int PartSizeMax = 512;
-
     private readonly ImmutableArray<ResourceReference> _references;
     private readonly string _mediaType;
     private readonly JsonCursor<Referring>? _cursor;
+    private readonly FormReader? _form;
     private readonly List<DeclaredReference> _found = [];
     private readonly ArrayBufferWriter<byte> _held = new();
     private int _counted;
@@ -31,6 +29,7 @@ internal sealed class NumberReader
     public NumberReader(ImmutableArray<ResourceReference> references, string mediaType)
     {
         (_references, _mediaType) = (references, mediaType);
+        _form = FormReader.For(mediaType, AddParameter);
         if (!RequestBodies.IsJson(mediaType) || RequestBodies.IsJsonPatch(mediaType)) return;
         var root = new FieldNode<Referring>();
         foreach (var reference in references) root.Reach(reference.Field.Segments).Data.Field = reference.Field;
@@ -50,13 +49,9 @@ internal sealed class NumberReader
                 if (node.Data.Field is { } field) AddJson(field, token.Bytes);
             }
         }
-        else if (_mediaType == Forms.Multipart)
+        else if (_form is not null)
         {
-            _held.Write(input);
-            var window = _held.WrittenSpan.ToArray();
-            FindInParts(window);
-            _held.ResetWrittenCount();
-            _held.Write(window.AsSpan(Math.Max(0, window.Length - PartSizeMax)));
+            _form.Feed(input);
         }
         else if (_held.WrittenCount < Bounds.OwnedObjectSizeMax)
         {
@@ -73,32 +68,17 @@ internal sealed class NumberReader
             foreach (var place in ValuePlaces.In(body, [.. _references.Select(static one => one.Field)], isPatch: true) ?? [])
                 AddJson(place.Field, body.AsSpan(place.Start..place.End));
         }
-        else if (_mediaType == Forms.Encoded)
-        {
-            foreach (var parameter in Encoding.Latin1.GetString(body).Split('&'))
-            {
-                foreach (var reference in _references)
-                {
-                    if (Forms.NameOf(parameter) == Forms.NameOf(reference.Field)) Add(reference.Field, Forms.ValueOf(parameter));
-                }
-            }
-        }
 
+        _form?.Complete();
         return _found;
     }
 
-    private void FindInParts(ReadOnlySpan<byte> window)
+    private void AddParameter(string key, string value)
     {
+        var name = string.Join('.', Forms.PlaceOf(key).Where(static step => step != FieldPath.Each));
         foreach (var reference in _references)
         {
-            var name = Encoding.UTF8.GetBytes($" name=\"{Forms.NameOf(reference.Field)}\"");
-            for (var rest = window; rest.IndexOf(name) is >= 0 and var at;)
-            {
-                rest = rest[(at + name.Length)..];
-                var part = rest[..Math.Min(rest.Length, PartSizeMax)];
-                if (part.IndexOf("\r\n\r\n"u8) is >= 0 and var head && part[(head + 4)..].IndexOf("\r\n"u8) is >= 0 and var length)
-                    Add(reference.Field, Encoding.UTF8.GetString(part.Slice(head + 4, length)));
-            }
+            if (name == Forms.NameOf(reference.Field)) Add(reference.Field, value);
         }
     }
 

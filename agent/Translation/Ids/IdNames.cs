@@ -16,10 +16,16 @@ public static class IdNames
     private static readonly string[] People = ["user", "person", "account"];
 
     /// <summary>Whether a name ends in a word for an id, as <c>ownerId</c> and <c>tag_ids</c> do.</summary>
-    public static bool IsId(string name) => WordsOf(name) is [.., var last] && IsIdWord(last);
+    public static bool IsId(string name) => IsId(WordsOf(name));
+
+    /// <inheritdoc cref="IsId(string)"/>
+    internal static bool IsId(List<string> words) => words is [.., var last] && IsIdWord(last);
 
     /// <summary>Whether a name is nothing but a word for an id, as <c>@id</c> and <c>uid</c> are.</summary>
-    public static bool IsBare(string name) => WordsOf(name) is [var only] && IsIdWord(only);
+    public static bool IsBare(string name) => IsBare(WordsOf(name));
+
+    /// <inheritdoc cref="IsBare(string)"/>
+    internal static bool IsBare(List<string> words) => words is [var only] && IsIdWord(only);
 
     /// <summary>Whether a member of an item may have the item's own id: <c>@id</c>, or <c>folderID</c> in <c>/folders</c>.</summary>
     public static bool IsOwn(string name, string collection) => WordsOf(name) is [.., var last] words && IsIdWord(last)
@@ -30,11 +36,10 @@ public static class IdNames
         Stem(string.Concat(WordsOf(WithoutSuffix(collection[(collection.LastIndexOf('/') + 1)..]))));
 
     /// <summary>The <see cref="NounOf"/> each collection to which a member may refer.</summary>
-    /// <param name="name">The member's name.</param>
+    /// <param name="words">The <see cref="WordsOf"/> the member's name.</param>
     /// <param name="isList">Whether it has a list. A plural with one number, such as <c>"users": 3</c>, is a count.</param>
-    public static IEnumerable<string> NounsOf(string name, bool isList)
+    internal static IEnumerable<string> NounsOf(List<string> words, bool isList)
     {
-        var words = WordsOf(name);
         if (words is not [.., var last]) return [];
         var isCount = !isList && last.EndsWith('s') && !last.EndsWith("ss", StringComparison.Ordinal);
         var nouns = !IsIdWord(last) ? isCount ? [] : [Stem(string.Concat(words))]
@@ -47,6 +52,10 @@ public static class IdNames
 
     /// <summary>A path without its <see cref="SuffixOf"/>.</summary>
     public static string WithoutSuffix(string path) => path[..^SuffixOf(path).Length];
+
+    /// <summary>The path of an item without a profile. What <c>/tags.json</c> makes is at <c>/tags/ID.json</c>.</summary>
+    public static string ItemPathOf(string collection, string id) =>
+        $"{WithoutSuffix(collection)}/{Uri.EscapeDataString(id)}{SuffixOf(collection)}";
 
     /// <summary>The words of a name, in lower case. One ends at a separator, or before a capital that follows a small letter.</summary>
     public static List<string> WordsOf(string name)

@@ -31,8 +31,9 @@ public sealed class CostTests
         // No preflight has read the name with '&~', so a following site reads it itself, after the first site's response.
         var lagMs = by == "&~" ? (OfferedSeconds * 1_000) + (2 * WriteLoad.BurstMaxMs) : 0;
 
-        // The deciding site reads an item's name first, so its service gets two requests for each create.
-        var rate = collection == "/items" ? 250 : 500;
+        // With '&~' a create takes three service times: its name is read before it, and its result after it. So 256 writes that wait
+        // are 426 a second.
+        var rate = by == "&~" ? 400 : 500;
         var (best, twice) = (Offer(slow, perSecond: rate, Create, lagMs), Offer(slow, perSecond: 2 * rate, Create, lagMs));
 
         Assert.Equal(0, best.Refused);

@@ -15,7 +15,7 @@ internal static class Costs
 
     private static readonly Cost OfCreate = new()
     {
-        Kilobytes = 310,
+        Kilobytes = 300,
         ServiceRequests = 3.05,
         TablePuts = 10.05,
         PathMatches = 8.05,

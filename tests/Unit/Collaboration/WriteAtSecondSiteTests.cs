@@ -38,6 +38,7 @@ public sealed class WriteAtSecondSiteTests
     [Theory]
     [InlineData("DELETE", 404, 200, true)]
     [InlineData("DELETE", 404, 404, false)]
+    [InlineData("DELETE", 404, 503, true)]
     [InlineData("PATCH", 404, 200, true)]
     [InlineData("PATCH", 200, 200, false)]
     [InlineData("PUT", 404, 200, false)]

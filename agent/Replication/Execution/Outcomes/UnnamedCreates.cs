@@ -139,7 +139,7 @@ internal sealed class UnnamedCreates(ReplicationContext context, ReplicaIds ids,
         var ending = operation.Path.EndsWith('/') ? "/" : "";
         foreach (var id in RequestedIds(operation, sent).Where(id => job.Collection?.Has(id) != true && !IsAnothers(job, id)))
         {
-            var path = $"{IdNames.WithoutSuffix(above)}/{Uri.EscapeDataString(id)}{IdNames.SuffixOf(above)}";
+            var path = IdNames.ItemPathOf(above, id);
             var read = (await replicas.ReadAsync(operation, path + ending, context.Closing)).Response;
             if (read is { Status: 200 } && NewSnapshot(operation, sent).Matches(read.Body))
                 return new(paths.AddressAt(operation, id, path));

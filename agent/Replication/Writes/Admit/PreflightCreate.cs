@@ -15,7 +15,7 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// A create over 256 KiB is not checked. Nor is a PUT of a part of a replicant: it overwrites what another site has at that path, even with
 /// <c>If-None-Match: *</c>.
 /// </remarks>
-internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, RepairExecutor repairs) : IWriteStep
+internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, RepairExecutor repairs, ReadOwnName ownName) : IWriteStep
 {
     /// <summary>Whether a write is a create for sites that a scope has chosen.</summary>
     /// <remarks>A part goes where its owner is, and a replacement where its predecessor was, whatever a site would say.</remarks>
@@ -24,7 +24,13 @@ internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Repa
 
     public bool AppliesTo(WriteContext write) => IsScopedCreate(write) && !write.Operation.IsOptimistic();
 
-    public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => FindRefusalAsync(write, write.Group.Sites);
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var beside = ownName.AppliesTo(write) ? ownName.RunAsync(write) : default;
+        var refusal = await FindRefusalAsync(write, write.Group.Sites);
+        await beside;
+        return refusal;
+    }
 
     /// <summary>What the client of a create is told if one of the sites would refuse it; null when none would.</summary>
     /// <param name="write">The create.</param>

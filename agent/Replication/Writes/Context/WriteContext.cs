@@ -159,6 +159,9 @@ internal sealed class WriteContext(
     /// <summary>Cancelled when the client has waited long enough for a decision.</summary>
     public CancellationToken Cancellation => _deadline?.Token ?? default;
 
+    /// <summary>Whether a create's name was read at this site.</summary>
+    public bool HasReadOwnName { get; set; }
+
     /// <summary>Whether a repair may read this site's resource before the write is ordered.</summary>
     public bool MayAdopt { get; set; } = true;
 

@@ -1,4 +1,3 @@
-using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
@@ -14,7 +13,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Writes.Screen;
 
 /// <summary>
-/// Refuses a write with the id of a replica in a field that no profile describes, if the sites have different ids for that replica. Each
+/// Refuses a write with the id of a replica in a place where it is not translated, if the sites have different ids for that replica. Each
 /// site would get the same value, and it would name another resource there, or none.
 /// </summary>
 /// <remarks>
@@ -25,6 +24,13 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
 {
     private readonly string _site = context.Site;
 
+    private enum Carrier
+    {
+        Query,
+        Json,
+        Form,
+    }
+
     public bool AppliesTo(WriteContext write) =>
         write is { IsShared: true, Operation.ResourceProfile: { Traits.NamesAllSiteFields: false, IsVerbatim: false, HasSlashes: false } }
         && store.Hints.MayHaveCollections(write.Request.Service);
@@ -33,20 +39,20 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
     {
         store.Hints.Complete(store);
         var (operation, suspects) = (write.Operation, new List<Suspect>());
-        await ReadAsync(write, value =>
+        if (operation.Query.Length < 2 || !ValueReader.InQuery(operation.Query[1..]).Any(value => IsCertain(value, Carrier.Query)))
         {
-            if (Judge(write, value) is not { } suspect || (!suspect.IsCertain && suspects.Count > 0)) return false;
-            suspects.Insert(0, suspect);
-            return suspect.IsCertain;
-        });
-        if (suspects is not [var (named, record, isCertain), ..]) return null;
+            var carrier = RequestBodies.IsJson(operation.MediaType()) ? Carrier.Json : Carrier.Form;
+            await ReadBodyAsync(write, value => IsCertain(value, carrier));
+        }
+
+        if (suspects is not [var (named, record, isCertain, needsJson), ..]) return null;
 
         // Only a user whom the service lets in learns which resources are replicas.
         var path = record.Key.ItemPath(record.LocalIds[_site]);
         var read = (await reader.GetAsync(operation, path, ReadOptions.Outline, context.Closing)).Response;
         if (read is { Status: 401 }) return isCertain ? new WriteOutcome.Relay(read) : null;
 
-        var advice = AdviceFor(operation, named, record);
+        var advice = (needsJson ? "Ids in forms are not translated, so send JSON. " : "") + AdviceFor(operation, named, record);
         if (isCertain)
         {
             return ReplicationProblems.NotReplicable(
@@ -57,36 +63,47 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
         write.Warn(
             $"'{named.Field}' has the id of a replicant in {record.Key.Collection}, which may get another id at other sites. {advice}");
         return null;
+
+        bool IsCertain(NamedValue value, Carrier carrier)
+        {
+            if (Judge(write, value, carrier) is not { } suspect || (!suspect.IsCertain && suspects.Count > 0)) return false;
+            suspects.Insert(0, suspect);
+            return suspect.IsCertain;
+        }
     }
 
-    private static async Task ReadAsync(WriteContext write, Func<NamedValue, bool> isWanted)
+    private static async Task ReadBodyAsync(WriteContext write, Func<NamedValue, bool> isWanted)
     {
         var (operation, type) = (write.Operation, write.Operation.MediaType());
-        if (operation.Query is [_, .. var query] && ValueReader.InParameters(query).Any(one => IdNames.IsId(one.Name) && isWanted(one)))
-            return;
-        if (type == Forms.Encoded && ValueReader.InParameters(Encoding.UTF8.GetString(operation.Body.Span)).Any(isWanted)) return;
-        if (!RequestBodies.IsJson(type)) return;
+        if (!NumberReader.Reads(type)) return;
 
-        var values = new ValueReader(RequestBodies.IsJsonPatch(type), isWanted);
+        var values = new ValueReader(type, isWanted);
         values.Feed(operation.Body.Span);
-        if (operation.BodyHash.IsEmpty) return;
-        await using var body = new ContentBody(await write.Lease.OpenAsync(operation.BodyHash, operation.BodySize, write.Cancellation));
-        for (ReadOnlyMemory<byte> piece; !(piece = await body.ReadAsync()).IsEmpty;) values.Feed(piece.Span);
+        if (!operation.BodyHash.IsEmpty)
+        {
+            await using var body = new ContentBody(await write.Lease.OpenAsync(operation.BodyHash, operation.BodySize, write.Cancellation));
+            for (ReadOnlyMemory<byte> piece; !(piece = await body.ReadAsync()).IsEmpty;) values.Feed(piece.Span);
+        }
+
+        values.Complete();
     }
 
-    private Suspect? Judge(WriteContext write, NamedValue value)
+    private Suspect? Judge(WriteContext write, NamedValue value, Carrier carrier)
     {
         var (operation, service) = (write.Operation, write.Request.Service);
         foreach (var collection in CollectionsFor(operation, value))
         {
             if (store.WithId(new(service, collection, value.Value)) is not { } record || record.Key == operation.Replicant) continue;
-            if (IsDescribed(operation.ResourceProfile!, value)) return null;
+
+            // A fleet's followers get what a read shows, and never the request.
+            if (write.Policy.HasUnlistedSites) carrier = Carrier.Json;
+            if (IsEachSitesOwn(operation, value, record, carrier)) return null;
 
             var ids = write.Sites.Append(_site).Select(site => record.AddressAt(site)?.Id).ToList();
             var isUnknown = ids.Contains(null) || write.Policy.HasUnlistedSites;
             if (ids.Exists(id => id is not null && id != value.Value) || (isUnknown && IdShape.IsMadeNumber(record.Key.MetaId)))
-                return new(value, record, IsCertain: true);
-            if (isUnknown && MayGetOtherId(record, value)) return new(value, record, IsCertain: false);
+                return new(value, record, IsCertain: true, carrier == Carrier.Form);
+            if (isUnknown && MayGetOtherId(record, value)) return new(value, record, IsCertain: false, carrier == Carrier.Form);
         }
 
         return null;
@@ -98,19 +115,32 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
     private IEnumerable<string> CollectionsFor(DecodedOperation operation, NamedValue value)
     {
         var (key, hints) = (operation.Replicant, store.Hints);
-        if (IdNames.IsBare(value.Name)) return [];
-        var named = IdNames.NounsOf(value.Name, value.IsInList)
+        var words = IdNames.WordsOf(value.Name);
+        if (IdNames.IsBare(words)) return [];
+        var named = IdNames.NounsOf(words, value.IsInList)
             .SelectMany(noun => noun == "parent" ? [key.Collection] : hints.Collections.Named(key.Service, noun));
-        return IdShape.IsMadeNumber(value.Value) || (!IdShape.IsCounted(value.Value) && IdNames.IsId(value.Name))
+        return IdShape.IsMadeNumber(value.Value) || (!IdShape.IsCounted(value.Value) && IdNames.IsId(words))
             ? named.Union(hints.CollectionsWith(key.Service, value.Value)).Union(hints.Collections.Named(key.Service, null))
             : named;
     }
 
+    // Whether each site gets its own id in the value's place, or the profile says that the field needs none.
+    private bool IsEachSitesOwn(DecodedOperation operation, NamedValue value, ReplicantRecord record, Carrier carrier)
+    {
+        var (kind, resource) = (operation.ResourceProfile!, store.ResourceOf(record.Key, record.Resource, record.Key.MetaId));
+        return kind.SiteSpecific.Concat(BodyFields.IdsOf(kind)).Any(field => IsIn(field, value)) || carrier switch
+        {
+            Carrier.Json => kind.References.Any(reference => IsIn(reference.Field, value)),
+            Carrier.Query => value.Value == record.Key.MetaId && TranslatedParameters.Reach(
+                operation.Profile, operation.Path, value.Field, value.Value, one => one == resource || one == record.Key.Collection),
+            _ => false,
+        };
+    }
+
     // A list or an envelope may stand around the resource, and a parameter has only the field's last name.
-    private static bool IsDescribed(ResourceProfile kind, NamedValue value) =>
-        kind.References.Select(static reference => reference.Field).Concat(kind.SiteSpecific).Concat(BodyFields.IdsOf(kind))
-            .Any(field => value.Field == field.Text || value.Field == Forms.NameOf(field) || value.Field == field.Segments[^1]
-                || (value.Field.EndsWith($".{field.Text}", StringComparison.Ordinal) && !IdNames.IsBare(field.Text)));
+    private static bool IsIn(FieldPath field, NamedValue value) =>
+        value.Field == field.Text || value.Field == Forms.NameOf(field) || value.Field == field.Segments[^1]
+        || (value.Field.EndsWith($".{field.Text}", StringComparison.Ordinal) && !IdNames.IsBare(field.Text));
 
     private string AdviceFor(DecodedOperation operation, NamedValue named, ReplicantRecord record)
     {
@@ -135,5 +165,6 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
     }
 
     /// <param name="IsCertain">Whether the ids are known to differ. A site that has still to make its replica may give it the same.</param>
-    private sealed record Suspect(NamedValue Value, ReplicantRecord Record, bool IsCertain);
+    /// <param name="NeedsJson">Whether the id is in a form, where no profile would have it translated.</param>
+    private sealed record Suspect(NamedValue Value, ReplicantRecord Record, bool IsCertain, bool NeedsJson);
 }

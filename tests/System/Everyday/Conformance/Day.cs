@@ -30,6 +30,9 @@ internal abstract class Day
     /// <summary>Whether a create of a name that Site2 has already is tried too. Such a service refuses it within a 2xx.</summary>
     public virtual bool HasUniqueNames => false;
 
+    /// <summary>Whether a list may show a replicant once for each site, under a warning, since nothing says that they are one.</summary>
+    public virtual bool MayRepeatReplicants => false;
+
     /// <summary>Whether the list is also a document, which <see cref="SaveAsync"/> writes back.</summary>
     public virtual bool HasDocument => false;
 

@@ -128,12 +128,11 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
         listed.Sort(StringComparer.Ordinal);
         var verdict = error is not null ? (IsHonest(error) ? "refused" : "WRONG")
             : listed.SequenceEqual(names) ? null
-            : await IsWarnedAsync(caller) && IsPartOf(listed, held.Select(thing => thing.Name)) ? "warned"
+            : await IsWarnedAsync(caller) && IsPartOf(listed, day.MayRepeatReplicants ? held.Select(thing => thing.Name) : names) ? "warned"
             : "WRONG";
         Note(verdict, "list", caller, string.Join(' ', names), string.Join(' ', listed));
     }
 
-    // A warned list may lack elements, or show a replicant once for each site that has it.
     private static bool IsPartOf(List<string> listed, IEnumerable<string> held) =>
         listed.CountBy(name => name).All(name => name.Value <= held.Count(one => one == name.Key));
 

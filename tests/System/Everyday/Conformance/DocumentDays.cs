@@ -11,6 +11,8 @@ internal sealed class FlowDay : Day
 
     public override bool HasDocument => true;
 
+    public override bool MayRepeatReplicants => true;
+
     public override Task PrepareAsync(Caller[] sites) => Task.WhenAll(sites.Select(ClearAsync));
 
     public override Task ClearAsync(Caller site) => site.SendAsync("POST", "/flows", "[]", "application/json");

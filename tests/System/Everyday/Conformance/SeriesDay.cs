@@ -9,6 +9,8 @@ internal sealed class SeriesDay : Day
 
     public override bool AcceptsAnyChange => true;
 
+    public override bool MayRepeatReplicants => true;
+
     public override bool HasUniqueNames => true;
 
     public override Task PrepareAsync(Caller[] sites) => Task.WhenAll(sites.Select(site => QueryAsync(site, $"CREATE DATABASE {Place}")));

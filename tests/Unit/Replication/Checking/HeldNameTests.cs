@@ -20,7 +20,7 @@ public abstract class TakenIds : CheckedShops
     /// <summary>The status of a POST. Behind a 202, one with an id that is taken fails. Any other replaces the resource.</summary>
     protected int Status { get; set; } = 202;
 
-    /// <summary>The site whose next read fails.</summary>
+    /// <summary>The site whose reads fail until its next POST.</summary>
     protected string Busy { get; set; } = "";
 
     [Theory]
@@ -98,11 +98,8 @@ public abstract class TakenIds : CheckedShops
     private Task<string?> RespondAsync(string site, Asked asked)
     {
         if (Busy == site && asked.FirstLine.StartsWith("GET", StringComparison.Ordinal))
-        {
-            Busy = "";
             return Task.FromResult<string?>(PairOfSites.Answer(503, "{}"));
-        }
-
+        if (Busy == site) Busy = "";
         if (!asked.FirstLine.StartsWith("POST /items ", StringComparison.Ordinal)) return At(site).RespondAsync(asked);
         var (item, items) = (JsonNode.Parse(asked.Content)!.AsObject(), At(site).Items);
         var id = (item[Member] ??= $"{site}-{items.Count}").ToString();
@@ -116,7 +113,19 @@ public abstract class TakenIds : CheckedShops
 }
 
 /// <summary>The profile says that the client chooses the id.</summary>
-public sealed class HeldNameTests() : TakenIds("""{ "collection": "/items", "id": "id", "idChosenBy": "client" }""");
+public sealed class HeldNameTests() : TakenIds("""{ "collection": "/items", "id": "id", "idChosenBy": "client" }""")
+{
+    [Fact]
+    public async Task A_name_that_was_free_for_an_earlier_create_is_read_again()
+    {
+        (At("Site2").Items["tea"], Status) = (Parse("{'id':'tea','price':3}"), 200);
+        await SendAsync("POST", "/items", "{'id':'tea','price':7}", "Scope: Site1 & Site2\r\n");
+        At("Site1").Items["tea"] = Parse("{'id':'tea','price':7}");
+        await SendAsync("POST", "/items", "{'id':'tea','price':7}", "Scope: Site1 & Site3\r\n");
+        await SendAsync("DELETE", Tea);
+        Assert.Equal("7 3 -", Prices());
+    }
+}
 
 /// <summary>No profile says so.</summary>
 public sealed class UndescribedHeldNameTests() : TakenIds("""{ "collection": "/{path+}", "item": "/{path+}/{id}" }""")

@@ -29,7 +29,9 @@ public sealed class UntranslatedIdTests : TrackerSites
     [InlineData("""POST /teams {"title":"t","users":[{"id":1}]}""", "users[].id")]
     [InlineData("""POST /teams {"title":"t","assigned_to_id":1}""", "assigned_to_id")]
     [InlineData("""POST /teams {"title":"t","boss":META}""", "boss")]
-    [InlineData("""POST /teams?user_id=1 {"title":"t"}""", "user_id")]
+    [InlineData("""POST /teams?owner_id=1 {"title":"t"}""", "owner_id")]
+    [InlineData("""POST /teams?user=1 {"title":"t"}""", "user")]
+    [InlineData("""POST /teams?boss=META {"title":"t"}""", "boss")]
     [InlineData("""POST /users {"title":"t","parent_id":1}""", "parent_id")]
     public async Task Each_usual_form_is_refused(string request, string field)
     {
@@ -39,6 +41,9 @@ public sealed class UntranslatedIdTests : TrackerSites
 
     [Theory]
     [InlineData("POST /teams title=t&user_id=1", "application/x-www-form-urlencoded")]
+    [InlineData("POST /teams team%5Buser_ids%5D%5B%5D=1&title=t", "application/x-www-form-urlencoded")]
+    [InlineData("POST /teams --b\r\nContent-Disposition: form-data; name=\"user_id\"\r\n\r\n1\r\n--b--", "multipart/form-data; boundary=b")]
+    [InlineData("""PATCH /teams/1 [{"path":"/x","value":0},{"value":[1],"path":"/user_ids"}]""", "application/json-patch+json")]
     [InlineData("""PATCH /teams/1 [{"op":"add","path":"/user_ids/-","value":1}]""", "application/json-patch+json")]
     public async Task Forms_and_patches_are_read_too(string request, string type)
     {
@@ -51,6 +56,58 @@ public sealed class UntranslatedIdTests : TrackerSites
     {
         await CreateAnnAsync(Both);
         await AskAsync($$"""POST /teams {"title":"t","text":"{{new string('x', 300_000)}}","user_id":1}""", Both, 422);
+        await AskAsync($"POST /teams text={new string('x', 300_000)}&user_id=1", Both, 422, type: "application/x-www-form-urlencoded");
+    }
+
+    [Theory]
+    [InlineData("plain", "/teams?user_id=")]
+    [InlineData("described", "/teams?user_id=")]
+    [InlineData("described", "/managers?users=")]
+    public async Task An_id_that_a_query_has_translated_passes(string service, string target)
+    {
+        Service = service;
+        var metaId = await CreateAnnAsync(Both);
+        foreach (var id in (string[])["1", metaId]) AssertQuiet(await AskAsync($$"""POST {{target}}{{id}} {"title":"t"}""", Both, 201));
+        Assert.Equal([$"POST {target}2", $"POST {target}2"], RequestsAt("Site2").Where(one => one.Contains('?', StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task A_UUID_that_a_query_has_translated_passes()
+    {
+        var made = 0;
+        Set(tracker => tracker.NewId = () => $"00000000-0000-4000-8000-{++made:d12}");
+        AssertQuiet(await AskAsync($$"""POST /teams?user_id={{await CreateAnnAsync(Both)}} {"title":"t"}""", Both, 201));
+        Assert.Contains($"POST /teams?user_id={Two["ann"]["id"]}", RequestsAt("Site2"));
+    }
+
+    [Fact]
+    public async Task A_described_id_in_a_form_is_refused_since_no_form_is_translated()
+    {
+        Service = "described";
+        var request = $"POST /managers title=t&user_id={await CreateAnnAsync(Both)}";
+        AssertSays(await AskAsync(request, Both, 422, type: "application/x-www-form-urlencoded"), "send JSON");
+    }
+
+    [Fact]
+    public async Task The_lines_for_a_collection_below_a_replica_have_a_variable()
+    {
+        var ann = await CreateAnnAsync(Both);
+        var badge = Json(await AskAsync($$"""POST /users/{{ann}}/badges {"title":"badge"}""", Both, 201))["id"];
+        var refused = await AskAsync($$"""POST /teams {"title":"t","badge_id":{{badge}}}""", Both, 422);
+        AssertSays(refused, """ "badges": {"collection": "/users/{parent2}/badges"}""");
+    }
+
+    [Theory]
+    [MemberData(nameof(Operators))]
+    public async Task With_a_suffix_a_deletion_leaves_what_the_deciding_site_had_under_a_name(string scope)
+    {
+        NeedSuffixes();
+        Set(tracker => tracker.PathField = "name");
+        const string Create = """POST /tags.json {"name":"red","title":"red"}""";
+        await AskAsync(Create, status: 201);
+        AssertSays(await AskAsync(Create, scope, 201), "Site1 had");
+        await AskAsync("DELETE /tags/red.json");
+        AssertTitles("red", "visitor");
     }
 
     [Theory]
