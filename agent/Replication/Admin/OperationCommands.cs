@@ -7,7 +7,6 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Support;
-using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
