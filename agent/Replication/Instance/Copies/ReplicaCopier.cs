@@ -99,6 +99,7 @@ internal sealed class ReplicaCopier(
         if (read.Content is null)
         {
             var refusal = $"{key.Service} at {site} responded with {status} to a read of {key}{Explained(read.Reply)}";
+            if (status is 405 or 501) refusal += $". {ProfileAdvice.ReadLine}";
             return new(template, record, read, refusal) { IsGone = read.IsGone };
         }
 

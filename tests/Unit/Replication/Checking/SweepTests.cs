@@ -165,6 +165,20 @@ public sealed class SweepTests : CheckedShops
         Assert.Empty(At("Site1").Items);
     }
 
+    [Fact]
+    public async Task A_write_that_names_a_replica_in_its_query_is_warned_of_what_it_did()
+    {
+        await CreateAsync();
+        Sites["Site1"].Services["shop"] = asked =>
+        {
+            if (!asked.FirstLine.StartsWith("POST /purge", StringComparison.Ordinal)) return At("Site1").RespondAsync(asked);
+            At("Site1").Items.Clear();
+            return Task.FromResult<string?>(SimulatedSites.Answer(200, "{}"));
+        };
+        var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "POST", "/purge?items=cocoa,t%65a", "", ""));
+        Assert.Contains("is now missing. Only a request", response.Warnings, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("application/json", "[{'pad':'*'},{'id':'t\\u0065a'}]", "")]
     [InlineData("application/x-ndjson", "{'pad':'*'}\n{'delete':{'_id':'tea'}}\n", "")]

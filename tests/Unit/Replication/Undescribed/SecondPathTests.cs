@@ -31,6 +31,16 @@ public sealed class SecondPathTests : TrackerSites
         AssertTitles("", "own");
     }
 
+    [Fact]
+    public async Task A_put_whose_path_has_no_get_is_refused_with_the_line_for_another_path()
+    {
+        Sites["Site1"].Services[Service] = asked => asked.FirstLine.StartsWith("PUT", StringComparison.Ordinal)
+            ? One.AnswerAsync(asked)
+            : Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(405, "{}"));
+        One.Add("/jobs", "backup");
+        AssertSays(await AskAsync("""PUT /jobs/1 {"title":"restore"}""", Both, 409), "\"readAt\"");
+    }
+
     [Theory]
     [InlineData(Both, "tills", 403)]
     [InlineData(Both, "till", 403)]
