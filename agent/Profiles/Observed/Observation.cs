@@ -121,6 +121,9 @@ internal sealed class Observation
 
     public ReadOnlyMemory<byte> Sent { get; set; }
 
+    /// <summary>The short texts in <see cref="Sent"/>, if that is a form.</summary>
+    public List<string> FormValues { get; } = [];
+
     public ReadOnlyMemory<byte> Response { get; set; }
 
     /// <summary>The item at this site after the write.</summary>

@@ -30,14 +30,15 @@ internal sealed class ObservedFields
     {
         (_writes, _view) = (writes, view);
         _sent = [.. writes.SelectMany(SetBy)];
-        _differing =
-        [
-            .. ExecutedEverywhere(writes).Where(static write => write.Kind is null || write.Ending == Ending.Different)
-                .SelectMany(
-                    write => Leaves.Differing(Viewed(write.Here), write.Others.Select(Viewed).Where(static other => other is not null)))
-                .Where(path => !ignored.Contains(path[0]) && !IsSent(Leaves.TextOf(path))).DistinctBy(Leaves.TextOf),
-        ];
+        var differing = ExecutedEverywhere(writes).Where(static write => write.Kind is null || write.Ending == Ending.Different)
+            .SelectMany(
+                write => Leaves.Differing(Viewed(write.Here), write.Others.Select(Viewed).Where(static other => other is not null)))
+            .Where(path => !ignored.Contains(path[0]) && !IsSent(Leaves.TextOf(path))).DistinctBy(Leaves.TextOf).ToLookup(IsUsers);
+        (_differing, Misdirected) = ([.. differing[false]], [.. differing[true].Select(Leaves.TextOf)]);
     }
+
+    /// <summary>The fields that differ although users set them. As <c>siteSpecific</c> they would be dropped from requests.</summary>
+    public List<string> Misdirected { get; }
 
     /// <summary>Secrets that the response to a create has shown, and that each site has made up by itself.</summary>
     public List<string> Generated => [.. _differing.Where(IsGenerated).Select(Leaves.TextOf)];
@@ -99,6 +100,17 @@ internal sealed class ObservedFields
         where leaf.Value is not null && JsonTree.TextOf(leaf.Value) is not ("" or "0")
             && !JsonNode.DeepEquals(leaf.Value, JsonTree.At(Viewed(write.Before), leaf.Path))
         select Leaves.TextOf(leaf.Path);
+
+    // A reference, or a field in which a site shows what the client has sent in a query or a form.
+    private bool IsUsers(ImmutableArray<string> path) => _writes.Exists(write =>
+        write.Kind?.References.Any(reference => reference.Field.Segments.AsSpan().StartsWith(path.AsSpan())) == true
+        || write.Others.Select(other => JsonTree.At(Viewed(other), path))
+            .Where(there => there is JsonValue && !JsonNode.DeepEquals(there, JsonTree.At(Viewed(write.Here), path)))
+            .Select(static there => IdIn(JsonTree.TextOf(there))).Where(static id => id.Length > 0)
+            .Intersect(write.Query.Select(static one => one.Value).Concat(write.FormValues).Select(IdIn)).Any());
+
+    // A URL stands for its last segment.
+    private static string IdIn(string value) => value.TrimEnd('/').Split('/')[^1];
 
     private bool IsSent(string field) => _sent.Contains(field) || _sent.Any(sent => sent.StartsWith($"{field}.", StringComparison.Ordinal));
 

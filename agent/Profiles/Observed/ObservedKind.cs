@@ -246,6 +246,12 @@ internal sealed class ObservedKind
             AddTo("siteSpecific", _known?.SiteSpecific, fields.Own);
         }
 
+        foreach (var field in fields.Misdirected)
+        {
+            Notes.Add($"{Name}: '{field}' differs after a request that has named it by an id, which no site has translated. "
+                + "Send that id in a JSON body, in a field that \"references\" describes");
+        }
+
         AddTo("bookkeeping", _known?.Bookkeeping, fields.Derived);
         AddTo("sameness", _known?.Sameness, fields.Generated);
         AddTo("handedOn", _known?.HandedOn, fields.Generated);

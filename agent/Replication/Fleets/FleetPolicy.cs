@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Writes.Place;
 using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Agent.Replication.Writes.Screen;
+using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Fleets;
@@ -31,6 +32,8 @@ internal sealed class FleetPolicy(
     public override int? ReplicaWaitMs => null;
 
     public override bool HasUnlistedSites => true;
+
+    public override bool SendsResultOf(Operation write) => true;
 
     public override WritePhases PhasesFrom(WritePhases common) => common
         .Before<ForwardToMember>(new FleetRouting(site, records))

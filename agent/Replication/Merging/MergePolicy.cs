@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Writes.Admit;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Replication.Writes.Route;
+using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Merging;
@@ -23,6 +24,8 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
     public override int? ReplicaWaitMs => null;
 
     public override bool GuessesActions => true;
+
+    public override bool SendsResultOf(Operation write) => write is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" };
 
     public override IWriteStep? Rules { get; } = tokens is null ? null : new NameAuthor(context, tokens);
 

@@ -13,6 +13,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Report;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
@@ -68,6 +69,9 @@ internal sealed class TrialObserver(WriteParts parts, WriteContext write, Observ
         if (write.Source != SiteSource.Collection && write.LastOperationId != default)
         {
             seen.Sent = write.Operation.Body;
+            var form = FormReader.For(write.Operation.MediaType(), (_, value) => seen.FormValues.Add(value));
+            form?.Feed(seen.Sent.Span);
+            form?.Complete();
             if (outcome is WriteOutcome.Decided decided) seen.Sites = decided.Submission.Operation.AsReported().Describe();
             if (isAccepted)
                 await ObserveAcceptedAsync(outcome);

@@ -45,6 +45,12 @@ internal sealed class ListDoubts(PlannedRequest request, ListQuery query, ListSu
         Add(ListChoice.WarningOfOtherArrays(joined, lists));
         if (joined.Length > 1) Add(await new DocumentSigns(request, joined, asking).WarningAsync());
         if (UnmatchedElements.MayBeIn(request, asking.Resource)) _unmatched = new UnmatchedElements(request, shared, asking, mayShare);
+        if (query.UnknownSort is { } sort && joined.Count(static survey => survey.Count > 0) > 1)
+        {
+            Add($"'{sort}' sorts each site's elements, but not the joined list, so a page may lack the first ones. "
+                + $"A profile needs \"lists\": {{\"sort\": {{\"both\": \"{sort}\"}}}}");
+        }
+
         if (lists.Next is not null) return;
 
         var largestFirst = joined.OrderByDescending(static survey => survey.Count).Select(static survey => survey.Place.Site);

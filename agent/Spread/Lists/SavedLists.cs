@@ -85,10 +85,13 @@ internal sealed class SavedLists(IWriteGuard? next) : IWriteGuard
 
         if (await origins.SitesWithAllOfAsync(body) is not { } having) return null;
 
-        // One site's list may be copied to the sites that a scope names. With several as one place, the client has chosen none.
-        if (plan is SitePlan or AllPlan ? having.Length > 0 : having.Contains(Composition.SitesOf(plan)[0])) return null;
+        // One site's list may be copied to the sites that a scope names. Without a scope, or with several sites as one place, the client
+        // has chosen none.
+        var isChosen = plan is SitePlan or AllPlan && request.NamesSites;
+        if (isChosen ? having.Length > 0 : having.Contains(Composition.SitesOf(plan)[0])) return null;
         return SpreadProblems.SavesJoinedList(
             $"the body has the joined list of {string.Join(" and ", origins.Sites)}, and saving it would give one site the elements of "
-            + $"another. Nothing was changed. Read it again from one site. {DocumentSigns.AdviceFor(PathOf(request))}");
+            + $"another. Nothing was changed. Read it again from one site. To copy that site's list, give the write a scope. "
+            + DocumentSigns.AdviceFor(PathOf(request)));
     }
 }

@@ -135,6 +135,9 @@ public sealed class ListQuery
     public IEnumerable<string> UnknownNumbers => _others.Select(static one => QueryParameter.Of(one.Text))
         .Where(static parameter => parameter.IsUnknownNumber).Select(static parameter => parameter.Name).Distinct();
 
+    /// <summary>A parameter that asks for an order which the profile does not describe; null for none.</summary>
+    public string? UnknownSort { get; private set; }
+
     /// <summary>Whether the request asks for a descending order.</summary>
     public bool IsDescending { get; private set; }
 
@@ -304,6 +307,7 @@ public sealed class ListQuery
         if (_lists.Next is null && parameter.IsNumericMarker) Marker = parameter.Name;
         if (_lists.Next is null && parameter.IsIdMarker) MarkedId = parameter.Value;
         if (parameter.MayBeOffset) PossibleOffset = parameter.Name;
+        if (parameter.AsksToSort && parameter.Name != _lists.Sort?.Key && parameter.Name != _lists.Sort?.Both) UnknownSort = parameter.Name;
         IsDescending |= parameter.AsksForDescending;
     }
 
@@ -352,7 +356,8 @@ public sealed class ListQuery
             Add(key, index < directions.Length ? directions[index] : "");
         var pairs = asked.Where(one => one.Name == sort.Both)
             .SelectMany(one => one.Value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries));
-        foreach (var pair in pairs.Select(static pair => pair.Split(':', 2))) Add(pair[0], pair.Length > 1 ? pair[1] : "");
+        foreach (var pair in pairs.Select(static pair => pair.Split(':', 2)))
+            Add(pair[0].TrimStart('-'), pair.Length > 1 ? pair[1] : pair[0].StartsWith('-') ? "desc" : "");
         foreach (var key in sort.Default) Add(key.TrimStart('-'), key.StartsWith('-') ? "desc" : "asc");
         return keys.DrainToImmutable();
 

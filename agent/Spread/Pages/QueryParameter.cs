@@ -23,6 +23,8 @@ internal readonly record struct QueryParameter(string Name, string Value)
 
     private static readonly string[] Positions = ["page", "pagenum", "pagenumber", "currentpage", "offset", "pageoffset"];
 
+    private static readonly string[] Sorts = ["sort", "sortby", "sortkey", "sortfield", "order", "orderby", "ordering"];
+
     /// <summary>The value, where it has only digits; else null.</summary>
     public long? Number => NumberOf(Value);
 
@@ -43,6 +45,9 @@ internal readonly record struct QueryParameter(string Name, string Value)
 
     public bool AsksForDescending =>
         Value != "false" && $"{Name}={Value}".Split('=', ':', ',', ' ').Any(static word => word is "desc" or "descending");
+
+    /// <summary>Whether it commonly names the field by which a list is sorted.</summary>
+    public bool AsksToSort => Value is not ("" or "asc" or "desc") && Number is null && Sorts.Contains(ListSigns.Plain(Name));
 
     private bool IsNamedLikePosition => Number > 0 && Positions.Contains(ListSigns.Plain(Name));
 

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Documents;
@@ -91,6 +92,10 @@ internal sealed class NumberReader
     private void Add(FieldPath field, string value)
     {
         if (UrlTranslator.PathStart(Encoding.UTF8.GetBytes(value)) >= 0) value = value.Split('?')[0].TrimEnd('/').Split('/')[^1];
+
+        // Many services take "01", " 1" and 1.0 for 1.
+        if (decimal.TryParse(value, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && decimal.IsInteger(number))
+            value = decimal.Truncate(number).ToString(CultureInfo.InvariantCulture);
         if (IdShape.Of(value) != IdKind.Number) return;
 
         // Replicants have a bound of their own, so that many of them hide no number of a site.

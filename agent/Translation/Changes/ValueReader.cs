@@ -15,8 +15,8 @@ public readonly record struct NamedValue(string Field, string Name, bool IsInLis
 /// <summary>Finds the values of one streamed body that may be ids of other resources: in JSON, a JSON Patch or a form.</summary>
 public sealed class ValueReader
 {
-    /// <summary>The longest value that may be an id.</summary>
-    private const int IdSizeMax = Bounds.LocalIdSizeMax / 8;
+    /// <summary>The longest value that may be an id, and the longest that may be a URL with one.</summary>
+    private const int IdSizeMax = Bounds.LocalIdSizeMax / 8, UrlSizeMax = Bounds.LocalIdSizeMax / 2;
 
     /// <summary>Most values of one operation of a JSON Patch that wait for its path.</summary>
     private const int UnplacedMax = 16_384;
@@ -62,7 +62,8 @@ public sealed class ValueReader
     private static NamedValue? At(List<string> place, string value)
     {
         var at = place.FindLastIndex(static step => step != FieldPath.Each);
-        if (at < 0 || value.Length is 0 or > IdSizeMax) return null;
+        var sizeMax = value.StartsWith("http", StringComparison.Ordinal) ? UrlSizeMax : IdSizeMax;
+        if (at < 0 || value.Length == 0 || value.Length > sizeMax) return null;
 
         var (name, owner) = (place[at], at == 0 ? -1 : place.FindLastIndex(at - 1, static step => step != FieldPath.Each));
         if (owner >= 0 && IdNames.IsBare(name)) name = $"{place[owner]}_{name}";

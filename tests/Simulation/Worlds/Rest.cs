@@ -44,6 +44,7 @@ internal static class Rest
             if (world.History.ToldOf(name) != Told.Nothing)
                 world.Violate("told the truth", $"{name} was given up, and its client was sure");
             world.History.OnCounted(name, [], unverified.Union(world.Places.Lost));
+            if (standing is null) CountRepairs(world.History, name, unverified);
         }
 
         foreach (var thing in world.History.Asked.Select(asked => asked.Replicant).Distinct())
@@ -58,6 +59,17 @@ internal static class Rest
         }
 
         foreach (var site in sites.Where(site => site.Replication is not null)) JudgeIds(world, site, sites);
+    }
+
+    // A deletion that was given up may have run. That site gets the later changes with the copy that a person's repair makes.
+    private static void CountRepairs(History history, string givenUp, HashSet<string> unverified)
+    {
+        var replicant = history.Asked.First(asked => asked.Id == givenUp).Replicant;
+        foreach (var copy in history.Copied.Where(one => one.Replicant == replicant && unverified.Contains(one.Site)).ToList())
+        {
+            if (history.Asked.FirstOrDefault(asked => asked.Id == copy.Operation) is { } shown)
+                history.OnCounted(shown.Id, shown.Sites.Except([copy.Site]), shown.MayBeAt.Append(copy.Site));
+        }
     }
 
     private static IEnumerable<string> HowGroupsStand(Site site) =>

@@ -42,6 +42,19 @@ public class ObservedServiceTests
         Assert.Equal(["devices[].deviceID"], Profile().Resources["folders"].SiteSpecific.Select(field => field.Text));
     }
 
+    [Theory]
+    [InlineData("/notes/a?to=1", "", "1929220131120248", "1")]
+    [InlineData("/notes/a", "http://app/teams/1/", "'http://app/teams/1929220131120248/'", "'http://app/teams/1/'")]
+    public void A_field_that_an_untranslated_id_has_left_different_is_not_site_specific(
+        string target, string sent, string here, string there)
+    {
+        var write = See("PUT", target, "", "/notes/a", $"{{'team':{here},'index':7}}");
+        write.Others = [new(200, Json($"{{'team':{there},'index':3}}"))];
+        write.FormValues.Add(sent);
+        Assert.Equal(["index"], Profile().Resources["notes"].SiteSpecific.Select(field => field.Text));
+        Assert.Contains(new ObservedService(_requests).Notes, note => note.Contains("'team' differs", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void What_a_failed_change_has_left_different_is_not_site_specific()
     {

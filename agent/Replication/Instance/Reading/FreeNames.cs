@@ -4,7 +4,7 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Reading;
 
-/// <summary>The names that a preflight, or a read beside it, has just found free here. The POST that takes one needs no second read.</summary>
+/// <summary>The names that a read before their create has just found free here. The POST that takes one needs no second read.</summary>
 internal sealed class FreeNames(TimeProvider time)
 {
     private const int CountMax = 4_096;
@@ -13,7 +13,7 @@ internal sealed class FreeNames(TimeProvider time)
 
     public void Note(ReplicantKey name) => _names.Set(name, true);
 
-    /// <summary>A name is read again. The create for which it was noted may have been refused, and a user may have taken it since.</summary>
+    /// <summary>A name is read again. The earlier create may have been refused, and a user may have taken the name since.</summary>
     public void Forget(ReplicantKey name) => _names.Remove(name);
 
     /// <summary>Whether a name was free. It holds for one attempt.</summary>

@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Ids;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
@@ -73,6 +74,8 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         target = WithLocalParents(onBehalfOf.Replicant, target);
         return ViewedReads.ViewOf(onBehalfOf, target) is { } view
             ? GetViewedAsync(onBehalfOf, target, view, options, receive, cancellation)
+            : PathEndings.MayLackSlash(onBehalfOf, target)
+                ? GetOrWithSlashAsync(onBehalfOf, target, options, receive, transfer, cancellation)
             : SendAsync(onBehalfOf, target, options, receive, transfer, cancellation);
     }
 
@@ -94,6 +97,30 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
                 InstanceRequest.For(onBehalfOf, caller, "GET", target, accept) with { IsWatch = isWatch }, (IAsyncDisposable?)null)),
             cancellation,
             receive);
+    }
+
+    // A service may know a path only with a trailing slash, which no profile says. Its 404 would pass for a replica's loss.
+    private async Task<ServiceReply> GetOrWithSlashAsync(
+        DecodedOperation onBehalfOf,
+        string target,
+        ReadOptions options,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive,
+        Transfer? transfer,
+        CancellationToken cancellation)
+    {
+        var reply = await SendAsync(onBehalfOf, target, options, receive, transfer, cancellation);
+        if (reply.Response is not { Status: 404 } absent) return reply;
+        var mayBeOfRouter = onBehalfOf.ResourceProfile is { Collection.IsConvention: true } || !JsonTree.IsObject(absent.Body.Span);
+        if (!onBehalfOf.Path.EndsWith('/') && !(mayBeOfRouter && translation.IsReplicaAt(onBehalfOf.Replicant.Service, target)))
+            return reply;
+
+        var whole = (options & ~ReadOptions.HeadOnly) | ReadOptions.Outline;
+        var other = await SendAsync(onBehalfOf, $"{target}/", whole, null, null, cancellation);
+        if (other.Response is not { Status: not (429 or 502 or 503 or 504) } shown) return other;
+        if (shown.Status != 200 || !JsonTree.IsObject(shown.Body.Span)) return reply;
+        return receive is null && !shown.IsOutline
+            ? other
+            : await SendAsync(onBehalfOf, $"{target}/", options, receive, transfer, cancellation);
     }
 
     // A wrapper can be taken off only a whole response.

@@ -19,6 +19,11 @@ internal static class PathEndings
             _ => "",
         };
 
+    /// <summary>Whether a plain path may name the same resource with a trailing slash that its profile lacks.</summary>
+    public static bool MayLackSlash(DecodedOperation operation, string target) =>
+        operation.ResourceProfile is { Traits.NamesAllSiteFields: false, IsVerbatim: false, HasSlashes: false, Item.Text: [.., not '/'] }
+        && !target.EndsWith('/') && !target.Contains('?', StringComparison.Ordinal);
+
     /// <summary>Whether a response only redirects to the same path with a trailing slash. The request was then not executed.</summary>
     public static bool IsSlashAskedFor(BufferedResponse? response, ReadOnlySpan<byte> target) =>
         response is not null && ServiceStatus.IsRedirect(response.Status) && TargetParts.PathOf(target) is [.., not (byte)'/'] path

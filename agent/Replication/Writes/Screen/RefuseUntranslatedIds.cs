@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
@@ -7,6 +8,7 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
@@ -22,13 +24,18 @@ namespace Cheops.Agent.Replication.Writes.Screen;
 /// </remarks>
 internal sealed class RefuseUntranslatedIds(ReplicationContext context, ReplicantStore store, ReplicaReader reader) : IWriteStep
 {
+    private const string SendJson = "Ids in forms and JSON Patches are not translated, so send JSON, and upload any file by itself";
+
     private readonly string _site = context.Site;
 
+    /// <summary>Where a request has a value, as far as its translation goes.</summary>
     private enum Carrier
     {
         Query,
         Json,
-        Form,
+
+        /// <summary>A form or a JSON Patch, in which nothing is translated.</summary>
+        Plain,
     }
 
     public bool AppliesTo(WriteContext write) =>
@@ -39,33 +46,37 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
     {
         store.Hints.Complete(store);
         var (operation, suspects) = (write.Operation, new List<Suspect>());
-        if (operation.Query.Length < 2 || !ValueReader.InQuery(operation.Query[1..]).Any(value => IsCertain(value, Carrier.Query)))
-        {
-            var carrier = RequestBodies.IsJson(operation.MediaType()) ? Carrier.Json : Carrier.Form;
-            await ReadBodyAsync(write, value => IsCertain(value, carrier));
-        }
 
-        if (suspects is not [var (named, record, isCertain, needsJson), ..]) return null;
+        // What a read shows is JSON, whatever the request was.
+        var isRead = write.Policy.SendsResultOf(operation);
+        var isJson = RequestBodies.IsJson(operation.MediaType()) && !RequestBodies.IsJsonPatch(operation.MediaType());
+        var (inQuery, inBody) = (isRead ? Carrier.Json : Carrier.Query, isRead || isJson ? Carrier.Json : Carrier.Plain);
+        if (operation.Query.Length < 2 || !ValueReader.InQuery(operation.Query[1..]).Any(value => IsCertain(value, inQuery)))
+            await ReadBodyAsync(write, value => IsCertain(value, inBody));
+        if (suspects is not [var (named, record, isCertain, carrier), ..]) return null;
 
         // Only a user whom the service lets in learns which resources are replicas.
         var path = record.Key.ItemPath(record.LocalIds[_site]);
         var read = (await reader.GetAsync(operation, path, ReadOptions.Outline, context.Closing)).Response;
         if (read is { Status: 401 }) return isCertain ? new WriteOutcome.Relay(read) : null;
 
-        var advice = (needsJson ? "Ids in forms are not translated, so send JSON. " : "") + AdviceFor(operation, named, record);
+        var collection = record.Key.Collection;
+        var advice = carrier != Carrier.Plain ? ReferenceAdvice.For(operation, named.Field, collection, context.ResourceOf(record))
+            : IsReference(operation, named) || PathCandidates.PathIn(named.Value) is not null ? SendJson
+            : $"{SendJson}. {ReferenceAdvice.For(operation, named.Field, collection, context.ResourceOf(record))}";
         if (isCertain)
         {
             return ReplicationProblems.NotReplicable(
-                $"'{named.Field}' has the id of a replicant in {record.Key.Collection}, and that id does not name it at every site. "
+                $"'{named.Field}' has the id of a replicant in {collection}, and that id does not name it at every site. "
                 + $"Nothing was changed. {advice}. If the field is no such id, give that kind \"siteFields\": \"listed\"");
         }
 
-        write.Warn(
-            $"'{named.Field}' has the id of a replicant in {record.Key.Collection}, which may get another id at other sites. {advice}");
+        write.Warn($"'{named.Field}' has the id of a replicant in {collection}, which may get another id at other sites. {advice}");
         return null;
 
         bool IsCertain(NamedValue value, Carrier carrier)
         {
+            if (write.Request.Exchange.Observation is not null) WarnOfOwnNumber(write, value);
             if (Judge(write, value, carrier) is not { } suspect || (!suspect.IsCertain && suspects.Count > 0)) return false;
             suspects.Insert(0, suspect);
             return suspect.IsCertain;
@@ -91,25 +102,38 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
     private Suspect? Judge(WriteContext write, NamedValue value, Carrier carrier)
     {
         var (operation, service) = (write.Operation, write.Request.Service);
-        foreach (var collection in CollectionsFor(operation, value))
+        var (id, collections) = carrier == Carrier.Plain && PathCandidates.PathIn(value.Value) is { } url
+            ? (Uri.UnescapeDataString(IdNames.WithoutSuffix(url[(url.LastIndexOf('/') + 1)..])),
+                [store.MetaPathOf(service, url[..url.LastIndexOf('/')]) + IdNames.SuffixOf(url)])
+            : (value.Value, CollectionsFor(operation, value));
+        foreach (var collection in collections)
         {
-            if (store.WithId(new(service, collection, value.Value)) is not { } record || record.Key == operation.Replicant) continue;
-
-            // A fleet's followers get what a read shows, and never the request.
-            if (write.Policy.HasUnlistedSites) carrier = Carrier.Json;
+            if (store.WithId(new(service, collection, id)) is not { } record || record.Key == operation.Replicant) continue;
             if (IsEachSitesOwn(operation, value, record, carrier)) return null;
 
             var ids = write.Sites.Append(_site).Select(site => record.AddressAt(site)?.Id).ToList();
             var isUnknown = ids.Contains(null) || write.Policy.HasUnlistedSites;
-            if (ids.Exists(id => id is not null && id != value.Value) || (isUnknown && IdShape.IsMadeNumber(record.Key.MetaId)))
-                return new(value, record, IsCertain: true, carrier == Carrier.Form);
-            if (isUnknown && MayGetOtherId(record, value)) return new(value, record, IsCertain: false, carrier == Carrier.Form);
+            if (ids.Exists(there => there is not null && there != id) || (isUnknown && IdShape.IsMadeNumber(record.Key.MetaId)))
+                return new(value, record, IsCertain: true, carrier);
+            if (isUnknown && MayGetOtherId(record, id)) return new(value, record, IsCertain: false, carrier);
         }
 
         return null;
     }
 
-    private bool MayGetOtherId(ReplicantRecord record, NamedValue value) => record.Method == "POST" && IdShape.IsUnique(value.Value)
+    // Such a number may be right, so only 'cheops profile try' is told. The sites' reads would show the same number, and pass for equal.
+    private void WarnOfOwnNumber(WriteContext write, NamedValue value)
+    {
+        var (operation, service) = (write.Operation, write.Request.Service);
+        if (!IdShape.IsCounted(value.Value) || IsReference(operation, value) || IsOwnField(operation, value)) return;
+        if (CollectionsFor(operation, value).ToList() is not [var collection, ..] all) return;
+        if (all.Exists(one => store.WithId(new(service, one, value.Value)) is not null)) return;
+        var kind = operation.Profile.Paths.Match(Encoding.ASCII.GetBytes(collection)).Resource;
+        write.Warn($"'{value.Field}' may have a number of {collection} that names another resource at each site, and no site compares it. "
+            + ReferenceAdvice.For(operation, value.Field, collection, kind));
+    }
+
+    private bool MayGetOtherId(ReplicantRecord record, string id) => record.Method == "POST" && IdShape.IsUnique(id)
         && context.ResourceOf(record) is not { IdChosenBy: IdChooser.Client };
 
     private IEnumerable<string> CollectionsFor(DecodedOperation operation, NamedValue value)
@@ -127,44 +151,27 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
     // Whether each site gets its own id in the value's place, or the profile says that the field needs none.
     private bool IsEachSitesOwn(DecodedOperation operation, NamedValue value, ReplicantRecord record, Carrier carrier)
     {
-        var (kind, resource) = (operation.ResourceProfile!, store.ResourceOf(record.Key, record.Resource, record.Key.MetaId));
-        return kind.SiteSpecific.Concat(BodyFields.IdsOf(kind)).Any(field => IsIn(field, value)) || carrier switch
+        var resource = store.ResourceOf(record.Key, record.Resource, record.Key.MetaId);
+        return IsOwnField(operation, value) || carrier switch
         {
-            Carrier.Json => kind.References.Any(reference => IsIn(reference.Field, value)),
+            Carrier.Json => IsReference(operation, value),
             Carrier.Query => value.Value == record.Key.MetaId && TranslatedParameters.Reach(
                 operation.Profile, operation.Path, value.Field, value.Value, one => one == resource || one == record.Key.Collection),
             _ => false,
         };
     }
 
+    private static bool IsOwnField(DecodedOperation operation, NamedValue value) =>
+        operation.ResourceProfile!.SiteSpecific.Concat(BodyFields.IdsOf(operation.ResourceProfile)).Any(field => IsIn(field, value));
+
+    private static bool IsReference(DecodedOperation operation, NamedValue value) =>
+        operation.ResourceProfile!.References.Any(reference => IsIn(reference.Field, value));
+
     // A list or an envelope may stand around the resource, and a parameter has only the field's last name.
     private static bool IsIn(FieldPath field, NamedValue value) =>
         value.Field == field.Text || value.Field == Forms.NameOf(field) || value.Field == field.Segments[^1]
         || (value.Field.EndsWith($".{field.Text}", StringComparison.Ordinal) && !IdNames.IsBare(field.Text));
 
-    private string AdviceFor(DecodedOperation operation, NamedValue named, ReplicantRecord record)
-    {
-        var (own, other) = (operation.ResourceProfile!, context.ResourceOf(record));
-        var isDescribed = other is { Collection.IsConvention: false };
-        var collection = record.Key.Collection;
-        var name = isDescribed ? other!.Name : IdNames.WithoutSuffix(collection[(collection.LastIndexOf('/') + 1)..]);
-        var kind = own.Collection.IsConvention ? $"the kind with {PathsOf(operation.Replicant.Collection)}" : own.Name;
-        var field = named.Field.StartsWith($"{FieldPath.Each}.", StringComparison.Ordinal) ? named.Field[3..] : named.Field;
-        var advice =
-            $"In a profile, give {kind} \"references\": {{\"{field}\": {{\"resource\": \"{name}\", \"dependency\": \"reliance\"}}}}";
-        return isDescribed ? advice : $"{advice}, and add the kind \"{name}\": {{{PathsOf(collection)}}}";
-    }
-
-    // The members of a kind, for a collection whose parents have meta-ids.
-    private static string PathsOf(string collection)
-    {
-        var (segments, suffix) = (collection.Split('/'), IdNames.SuffixOf(collection));
-        var path = string.Join(
-            '/', segments.Select(static (one, at) => IdShape.Of(one) == IdKind.Name ? IdNames.WithoutSuffix(one) : $"{{parent{at}}}"));
-        return $"\"collection\": \"{path}{suffix}\"" + (suffix.Length == 0 ? "" : $", \"item\": \"{path}/{{id}}{suffix}\"");
-    }
-
     /// <param name="IsCertain">Whether the ids are known to differ. A site that has still to make its replica may give it the same.</param>
-    /// <param name="NeedsJson">Whether the id is in a form, where no profile would have it translated.</param>
-    private sealed record Suspect(NamedValue Value, ReplicantRecord Record, bool IsCertain, bool NeedsJson);
+    private sealed record Suspect(NamedValue Value, ReplicantRecord Record, bool IsCertain, Carrier Carrier);
 }

@@ -115,6 +115,16 @@ public abstract class TakenIds : CheckedShops
 /// <summary>The profile says that the client chooses the id.</summary>
 public sealed class HeldNameTests() : TakenIds("""{ "collection": "/items", "id": "id", "idChosenBy": "client" }""")
 {
+    [Theory]
+    [InlineData("tea", false)]
+    [InlineData("chai", true)]
+    public async Task A_change_of_the_id_itself_is_warned_of(string id, bool isWarned)
+    {
+        await PostAsync("{'id':'tea','price':7}");
+        var changed = await SendAsync("PATCH", Tea, $"{{'id':'{id}','price':8}}");
+        Assert.Equal(isWarned, changed.Warnings.Contains("renamedBy", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_name_that_was_free_for_an_earlier_create_is_read_again()
     {

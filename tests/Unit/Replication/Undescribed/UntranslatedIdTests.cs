@@ -18,7 +18,8 @@ public sealed class UntranslatedIdTests : TrackerSites
             refused,
             "\"collection\": \"/managers\"",
             """ "references": {"user_id": {"resource": "users", "dependency": "reliance"}}""",
-            """ "users": {"collection": "/users"}""");
+            """ "users": {"collection": "/users"}""",
+            """ "resources": {"collection": "/{path+}"}""");
         AssertTitles("ann", "ann visitor");
     }
 
@@ -86,6 +87,51 @@ public sealed class UntranslatedIdTests : TrackerSites
         Service = "described";
         var request = $"POST /managers title=t&user_id={await CreateAnnAsync(Both)}";
         AssertSays(await AskAsync(request, Both, 422, type: "application/x-www-form-urlencoded"), "send JSON");
+    }
+
+    [Theory]
+    [InlineData("POST /teams title=t&boss=http://tracker/users/1/", "application/x-www-form-urlencoded")]
+    [InlineData("""PATCH /managers/1 [{"op":"add","path":"/user_id","value":1}]""", "application/json-patch+json")]
+    public async Task A_URL_in_a_form_and_a_reference_in_a_patch_are_refused_too(string request, string type)
+    {
+        Service = "described";
+        await CreateAnnAsync(Both);
+        var refused = await AskAsync(request, Both, 422, type: type);
+        AssertSays(refused, "send JSON");
+        Assert.DoesNotContain("references", refused.Content, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("1.0")]
+    [InlineData("\"01\"")]
+    [InlineData("\" 1\"")]
+    public async Task Each_spelling_of_a_described_number_is_compared(string number)
+    {
+        Service = "described";
+        One.Add("/users", "guest");
+        await AskAsync($$"""POST /managers {"title":"manager","user_id":{{number}}}""", Both, 409);
+    }
+
+    [Theory]
+    [InlineData("plain")]
+    [InlineData("described")]
+    public async Task A_service_that_needs_a_trailing_slash_keeps_its_replicants_through_a_check(string service)
+    {
+        Service = service;
+        foreach (var (site, tracker) in new[] { ("Site1", One), ("Site2", Two) })
+        {
+            Sites[site].Services[service] = asked => asked.FirstLine.Split(' ')[1].Split('?')[0].EndsWith('/')
+                ? tracker.AnswerAsync(asked)
+                : Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(404, "<h1>Not Found</h1>"));
+        }
+
+        var metaId = await CreateAnnAsync(Both, "/users/");
+        var refused = await AskAsync("""POST /teams/ {"title":"t","user_id":1}""", Both, 422);
+        if (service == "plain") AssertSays(refused, """ "users": {"collection": "/users/", "item": "/users/{id}/"}""");
+        await Sites.SayAsync("Site1", $"{ReplicationPaths.Replicants}/check");
+        await Sites.PassAsync(60_000);
+        await AskAsync($$"""PATCH /users/{{metaId}}/ {"title":"anna"}""");
+        AssertTitles("anna", "anna visitor");
     }
 
     [Fact]

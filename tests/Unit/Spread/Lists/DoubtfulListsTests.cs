@@ -30,6 +30,18 @@ public sealed class DoubtfulListsTests : ListingSites
     }
 
     [Fact]
+    public async Task An_order_that_no_profile_describes_is_warned_of_with_the_line_that_sorts_the_joined_list()
+    {
+        foreach (var service in (string[])["items", "sorted"])
+            AllAnswer(service, static (_, _) => """[{"name":"b-SITE"},{"name":"a-SITE"}]""");
+        var (target, scope) = ("/v1/teams?ordering=-name", "Site1 + Site2");
+        var warning = WarningsIn(await GetAsync(target, scope: scope));
+        Assert.Contains(""" "lists": {"sort": {"both": "ordering"}}""", warning, StringComparison.Ordinal);
+        var sorted = await GetAsync(target, "sorted", scope: scope);
+        Assert.Equal(("", "b-Site2 b-Site1 a-Site2 a-Site1"), (WarningsIn(sorted), string.Join(' ', NamesIn(sorted))));
+    }
+
+    [Fact]
     public async Task A_page_that_comes_again_with_other_values_is_not_doubled_in_silence()
     {
         var clock = 0;

@@ -116,6 +116,17 @@ public sealed class JoinedDocumentsTests : ListingSites
         Assert.Equal(isSaved, Sites["Site1"].Log.Any(one => one.Asked.Content == body));
     }
 
+    [Theory]
+    [InlineData("", 422)]
+    [InlineData("Site1", 200)]
+    public async Task A_site_without_elements_gets_those_of_another_only_by_a_scope(string scope, int status)
+    {
+        AllSay("items", Flows);
+        Says("Site1", "items", "[]");
+        var joined = await GetAsync("/flows", scope: "Site1 + Site2");
+        Assert.Equal(status, Status(await SaveAsync("items", "PUT", scope, joined.Content)));
+    }
+
     private Task<Asked> SaveAsync(string service, string method, string scope, string body) => Sites.WithTimeAsync(
         Sites["Site1"].AskAsync(service, method, "/flows", (scope.Length == 0 ? "" : $"Scope: {scope}\r\n") + Json, body));
 }

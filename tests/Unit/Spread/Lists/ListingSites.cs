@@ -26,6 +26,7 @@ public abstract class ListingSites : IAsyncLifetime
             "shop": { "lists": { "elements": "orders" },
                       "resources": { "orders": { "collection": "/v1/orders", "naturalKey": "name" },
                                      "searches": { "collection": "/v1/find", "visibility": "none" } } },
+            "sorted": { "lists": { "sort": { "both": "ordering" } } },
             "told": { "lists": { "ofOneSite": ["rev", "meta.state"], "offset": "first" }, "ofEverySite": ["/v1/flows"] },
             "editor": { "resources": { "all": { "collection": "/flows", "items": "none", "revision": { "field": "stamp" } },
                                        "notes": { "collection": "/notes" } } },
