@@ -8,7 +8,6 @@ using Cheops.Agent.Replication.Writes.Place;
 using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Agent.Replication.Writes.Screen;
-using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Fleets;
@@ -33,8 +32,6 @@ internal sealed class FleetPolicy(
 
     public override bool HasUnlistedSites => true;
 
-    public override bool SendsResultOf(Operation write) => true;
-
     public override WritePhases PhasesFrom(WritePhases common) => common
         .Before<ForwardToMember>(new FleetRouting(site, records))
         .Before<Uploads>(admission)
@@ -46,6 +43,7 @@ internal sealed class FleetPolicy(
 
         .Without<RequireUserName>("FleetAdmission requires the user's name for every write that has a credential")
         .Without<RefuseSiteToken>("an edition holds no credential, and FleetAdmission requires the user's name instead")
+        .Varying<RefuseUntranslatedIds>(static step => step.SendingResultOf(static _ => true), NoRequestTravels)
         .Without<VerbatimWrites>("FleetAdmission refuses a resource that is stored byte for byte")
         .Without<RefuseProbedContent>(FollowersReport)
         .With(Phase.Content, size)

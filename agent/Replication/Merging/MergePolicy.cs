@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Writes.Admit;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Replication.Writes.Route;
+using Cheops.Agent.Replication.Writes.Screen;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
@@ -25,8 +26,6 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
 
     public override bool GuessesActions => true;
 
-    public override bool SendsResultOf(Operation write) => write is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" };
-
     public override IWriteStep? Rules { get; } = tokens is null ? null : new NameAuthor(context, tokens);
 
     public override WritePhases PhasesFrom(WritePhases common) => common
@@ -36,6 +35,9 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
         // A create with a default scope has no phase Route.
         .With(Phase.Screen, new RefuseVerbatim(), new RefuseOrdered())
         .Without<BlockedSiteRouting>("each site decides its own writes, so a site that is stuck delays no other")
+        .Varying<RefuseUntranslatedIds>(
+            static step => step.SendingResultOf(static write => write is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" }),
+            "other sites get the fields that a change has set, as a read shows them")
         .Without<LookUpNeeds>(NeedsAreAwaited)
         .Without<AwaitNeedsOfItem>(NeedsAreAwaited)
         .Without<AwaitNeedsOfOthers>(NeedsAreAwaited)

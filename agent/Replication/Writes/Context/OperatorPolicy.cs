@@ -34,9 +34,6 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// <summary>Whether sites have replicas that neither a write nor a replicant lists, as the followers of a fleet do.</summary>
     public virtual bool HasUnlistedSites => false;
 
-    /// <summary>Whether other sites get what a read shows after a write, instead of the client's request.</summary>
-    public virtual bool SendsResultOf(Operation write) => false;
-
     /// <summary>Whether a POST without a scope right below a replicant, which no profile describes, is an action on it.</summary>
     public virtual bool GuessesActions => false;
 

@@ -73,6 +73,10 @@ internal sealed class WritePhases
     public WritePhases Replacing<TStep>(TStep step, string reason)
         where TStep : IWriteStep => Edit<TStep>(reason, listed => listed with { Step = step });
 
+    /// <summary>Puts a variant of a listed step in its place.</summary>
+    public WritePhases Varying<TStep>(Func<TStep, TStep> variantOf, string reason)
+        where TStep : IWriteStep => Replacing(variantOf((TStep)_all[IndexOf<TStep>()].Step), reason);
+
     /// <summary>The lists of a policy whose common lists are these.</summary>
     /// <exception cref="InvalidOperationException">The policy has lost a step that it does not name, as by starting anew.</exception>
     public WritePhases For(OperatorPolicy policy)

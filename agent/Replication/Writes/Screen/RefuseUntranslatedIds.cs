@@ -22,7 +22,8 @@ namespace Cheops.Agent.Replication.Writes.Screen;
 /// A site's counter gives small numbers that are in every body, so such a number counts only under a name that fits its collection. Any
 /// other id needs a name that ends in a word for an id, and a number that an agent has generated needs no name.
 /// </remarks>
-internal sealed class RefuseUntranslatedIds(ReplicationContext context, ReplicantStore store, ReplicaReader reader) : IWriteStep
+internal sealed class RefuseUntranslatedIds(
+    ReplicationContext context, ReplicantStore store, ReplicaReader reader, Predicate<Operation>? sendsResult = null) : IWriteStep
 {
     private const string SendJson = "Ids in forms and JSON Patches are not translated, so send JSON, and upload any file by itself";
 
@@ -38,6 +39,9 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
         Plain,
     }
 
+    /// <summary>The step for an operator that sends other sites what a read shows after some writes, instead of their requests.</summary>
+    public RefuseUntranslatedIds SendingResultOf(Predicate<Operation> writes) => new(context, store, reader, writes);
+
     public bool AppliesTo(WriteContext write) =>
         write is { IsShared: true, Operation.ResourceProfile: { Traits.NamesAllSiteFields: false, IsVerbatim: false, HasSlashes: false } }
         && store.Hints.MayHaveCollections(write.Request.Service);
@@ -48,7 +52,7 @@ internal sealed class RefuseUntranslatedIds(ReplicationContext context, Replican
         var (operation, suspects) = (write.Operation, new List<Suspect>());
 
         // What a read shows is JSON, whatever the request was.
-        var isRead = write.Policy.SendsResultOf(operation);
+        var isRead = sendsResult?.Invoke(operation) == true;
         var isJson = RequestBodies.IsJson(operation.MediaType()) && !RequestBodies.IsJsonPatch(operation.MediaType());
         var (inQuery, inBody) = (isRead ? Carrier.Json : Carrier.Query, isRead || isJson ? Carrier.Json : Carrier.Plain);
         if (operation.Query.Length < 2 || !ValueReader.InQuery(operation.Query[1..]).Any(value => IsCertain(value, inQuery)))
