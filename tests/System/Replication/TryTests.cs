@@ -68,6 +68,15 @@ public sealed class TryTests
     }
 
     [Fact]
+    public async Task NumbersThatNoSiteComparesAreNotCleanAndTheirFieldIsNamedOnce()
+    {
+        await using var sites = await Sites.StartAsync(Quirk.None, Described);
+        var tried = await sites.TryAsync("""make a; send POST /keys '{"name":"b","key_ids":[7,8,9]}'""");
+        var line = tried.Output.Split('\n').First(static one => one.Contains("may have a number", StringComparison.Ordinal));
+        Assert.True(tried.ExitCode == 1 && line.Split("'key_ids[]' may have a number of /keys").Length == 2, tried.All);
+    }
+
+    [Fact]
     public async Task AWarningAloneIsNotClean()
     {
         await using var sites = await Sites.StartAsync(Quirk.None, Described);

@@ -25,6 +25,9 @@ namespace Cheops.Agent.Replication.Writes.Screen;
 internal sealed class RefuseUntranslatedIds(
     ReplicationContext context, ReplicantStore store, ReplicaReader reader, Predicate<Operation>? sendsResult = null) : IWriteStep
 {
+    /// <summary>Most fields of one request that <c>cheops profile try</c> is warned of.</summary>
+    private const int WarnedFieldsMax = 8;
+
     private const string SendJson = "Ids in forms and JSON Patches are not translated, so send JSON, and upload any file by itself";
 
     private readonly string _site = context.Site;
@@ -50,6 +53,7 @@ internal sealed class RefuseUntranslatedIds(
     {
         store.Hints.Complete(store);
         var (operation, suspects) = (write.Operation, new List<Suspect>());
+        var warnedFields = write.Request.Exchange.Observation is null ? null : new HashSet<string>();
 
         // What a read shows is JSON, whatever the request was.
         var isRead = sendsResult?.Invoke(operation) == true;
@@ -80,7 +84,12 @@ internal sealed class RefuseUntranslatedIds(
 
         bool IsCertain(NamedValue value, Carrier carrier)
         {
-            if (write.Request.Exchange.Observation is not null) WarnOfOwnNumber(write, value);
+            if (warnedFields is { Count: < WarnedFieldsMax } && WarningOfOwnNumber(write, value) is { } text
+                && warnedFields.Add(value.Field))
+            {
+                write.Warn(text);
+            }
+
             if (Judge(write, value, carrier) is not { } suspect || (!suspect.IsCertain && suspects.Count > 0)) return false;
             suspects.Insert(0, suspect);
             return suspect.IsCertain;
@@ -126,15 +135,15 @@ internal sealed class RefuseUntranslatedIds(
     }
 
     // Such a number may be right, so only 'cheops profile try' is told. The sites' reads would show the same number, and pass for equal.
-    private void WarnOfOwnNumber(WriteContext write, NamedValue value)
+    private string? WarningOfOwnNumber(WriteContext write, NamedValue value)
     {
         var (operation, service) = (write.Operation, write.Request.Service);
-        if (!IdShape.IsCounted(value.Value) || IsReference(operation, value) || IsOwnField(operation, value)) return;
-        if (CollectionsFor(operation, value).ToList() is not [var collection, ..] all) return;
-        if (all.Exists(one => store.WithId(new(service, one, value.Value)) is not null)) return;
+        if (!IdShape.IsCounted(value.Value) || IsReference(operation, value) || IsOwnField(operation, value)) return null;
+        if (CollectionsFor(operation, value).ToList() is not [var collection, ..] all) return null;
+        if (all.Exists(one => store.WithId(new(service, one, value.Value)) is not null)) return null;
         var kind = operation.Profile.Paths.Match(Encoding.ASCII.GetBytes(collection)).Resource;
-        write.Warn($"'{value.Field}' may have a number of {collection} that names another resource at each site, and no site compares it. "
-            + ReferenceAdvice.For(operation, value.Field, collection, kind));
+        return $"'{value.Field}' may have a number of {collection} that names another resource at each site, and no site compares it. "
+            + ReferenceAdvice.For(operation, value.Field, collection, kind);
     }
 
     private bool MayGetOtherId(ReplicantRecord record, string id) => record.Method == "POST" && IdShape.IsUnique(id)
