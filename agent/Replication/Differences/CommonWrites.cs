@@ -98,6 +98,15 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
     private async Task<WriteOutcome?> SetApartAsync(WriteContext write, RequestForm form, Document? read, List<OwnField> fields)
     {
         if (ChangeBody.Of(form) is not { } body) return null;
+
+        // Steps that were derived from the own fields alone would replace all that stands beside those.
+        if (read is null && body.Steps is not null)
+        {
+            if (!body.HasOneValue)
+                write.Warn($"{_context.Site} cannot read its replica, so other sites get any of its own values that this patch repeats");
+            return null;
+        }
+
         var replica = read?.Json ?? FieldValues.With([], fields, own: true);
         var change = WithCommon(form, body, replica, fields, ChangeMeaning.IsCopy(form, replica) || body.IsWhole);
 

@@ -69,6 +69,24 @@ public sealed class ChangeMeaningTests : TwoClusters
     }
 
     [Fact]
+    public async Task A_patch_at_a_site_that_has_own_fields_and_cannot_read_its_replica_erases_nothing()
+    {
+        await CreateAsync("&");
+        await ChangeAsync("Site1", "PATCH", $"Scope: only(Site1)\r\n{Merge}", "{'spec':{'paused':true}}");
+        var (services, isReadable) = (Sites["Site1"].Services, false);
+        var cluster = services["kube"];
+        services["kube"] = asked =>
+        {
+            isReadable |= asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal);
+            return isReadable ? cluster(asked) : Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(500, "{}"));
+        };
+
+        await PatchAsync("Site1", "[{'op':'add','path':'/spec/minReadySeconds','value':5}]");
+        await HaveAsync("2 web=shop:1", "9 proxy=proxy:7 web=shop:1");
+        Assert.All(Clusters.Values, one => Assert.Equal("5", $"{one[Shop]!["spec"]!["minReadySeconds"]}"));
+    }
+
+    [Fact]
     public async Task An_element_without_a_key_is_found_by_its_value_and_a_missing_object_is_made()
     {
         await CreateAsync("&");
