@@ -51,17 +51,8 @@ internal sealed class RefuseUntranslatedIds(
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        store.Hints.Complete(store);
-        var (operation, suspects) = (write.Operation, new List<Suspect>());
-        var warnedFields = write.Request.Exchange.Observation is null ? null : new HashSet<string>();
-
-        // What a read shows is JSON, whatever the request was.
-        var isRead = sendsResult?.Invoke(operation) == true;
-        var isJson = RequestBodies.IsJson(operation.MediaType()) && !RequestBodies.IsJsonPatch(operation.MediaType());
-        var (inQuery, inBody) = (isRead ? Carrier.Json : Carrier.Query, isRead || isJson ? Carrier.Json : Carrier.Plain);
-        if (operation.Query.Length < 2 || !ValueReader.InQuery(operation.Query[1..]).Any(value => IsCertain(value, inQuery)))
-            await ReadBodyAsync(write, value => IsCertain(value, inBody));
-        if (suspects is not [var (named, record, isCertain, carrier), ..]) return null;
+        if (await FindAsync(write) is not var (named, record, isCertain, carrier)) return null;
+        var operation = write.Operation;
 
         // Only a user whom the service lets in learns which resources are replicas.
         var path = record.Key.ItemPath(record.LocalIds[_site]);
@@ -81,6 +72,22 @@ internal sealed class RefuseUntranslatedIds(
 
         write.Warn($"'{named.Field}' has the id of a replicant in {collection}, which may get another id at other sites. {advice}");
         return null;
+    }
+
+    // The first value that is certain, else the first that is suspect.
+    private async ValueTask<Suspect?> FindAsync(WriteContext write)
+    {
+        store.Hints.Complete(store);
+        var (operation, suspects) = (write.Operation, new List<Suspect>());
+        var warnedFields = write.Request.Exchange.Observation is null ? null : new HashSet<string>();
+
+        // What a read shows is JSON, whatever the request was.
+        var isRead = sendsResult?.Invoke(operation) == true;
+        var isJson = RequestBodies.IsJson(operation.MediaType()) && !RequestBodies.IsJsonPatch(operation.MediaType());
+        var (inQuery, inBody) = (isRead ? Carrier.Json : Carrier.Query, isRead || isJson ? Carrier.Json : Carrier.Plain);
+        if (operation.Query.Length < 2 || !ValueReader.InQuery(operation.Query[1..]).Any(value => IsCertain(value, inQuery)))
+            await ReadBodyAsync(write, value => IsCertain(value, inBody));
+        return suspects.FirstOrDefault();
 
         bool IsCertain(NamedValue value, Carrier carrier)
         {
