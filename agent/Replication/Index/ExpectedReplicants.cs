@@ -91,6 +91,7 @@ internal sealed class ExpectedReplicants(ProfileSet profiles)
     {
         lock (_gate)
         {
+            if (!_hasAny) return;
             _expected.Remove(NameOf(key, key.MetaId));
             if (localId != key.MetaId) _expected.Remove(NameOf(key, localId));
             _hasAny = _expected.Count > 0;
@@ -112,5 +113,10 @@ internal sealed class ExpectedReplicants(ProfileSet profiles)
 
     private static string NameOf(ReplicantKey key, string id) => NameOf(key.Service, IndexKeys.ItemPath(key, id));
 
-    private static string NameOf(string service, ReadOnlySpan<byte> item) => $"{service}\0{Encoding.Latin1.GetString(item)}";
+    private static string NameOf(string service, ReadOnlySpan<byte> item)
+    {
+        Span<char> path = item.Length <= 256 ? stackalloc char[item.Length] : new char[item.Length];
+        Encoding.Latin1.GetChars(item, path);
+        return string.Concat(service, "\0", path);
+    }
 }

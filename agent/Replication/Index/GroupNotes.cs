@@ -84,7 +84,7 @@ internal sealed class GroupNotes(IReplicantTable table)
     // Openings and closings, without those of moves that were cancelled.
     private MoveMark[] MovesIn(GroupId group, ReplicantKey key)
     {
-        var marks = MovesOf(group, key)?.Marks ?? [];
+        if (MovesOf(group, key)?.Marks is not [_, ..] marks) return [];
         var cancelled = marks.Where(mark => mark.Kind == MoveMarkKind.Returned).Select(mark => mark.Move).ToHashSet();
         return [.. marks.Where(mark => mark.Kind is MoveMarkKind.Opened or MoveMarkKind.Closed && !cancelled.Contains(mark.Move))];
     }

@@ -19,7 +19,9 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
         "region", "db", "database", "env", "environment",
     ];
 
-    private static readonly string[] OfHeaders = ["-namespace", "-partition", "-realm", "-database"];
+    private static readonly HashSet<string>.AlternateLookup<ReadOnlySpan<char>> OfHeaders =
+        new HashSet<string>(["-namespace", "-partition", "-realm", "-database"], StringComparer.OrdinalIgnoreCase)
+            .GetAlternateLookup<ReadOnlySpan<char>>();
 
     private static readonly string[] OfFields = ["namespace", "Namespace", "tenant", "Tenant"];
 
@@ -42,7 +44,7 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
             && Array.Exists(OfParameters, word => plain == word || plain == $"{word}id"));
 
         bool IsHeader(string name) => (listed.Contains(name, StringComparer.OrdinalIgnoreCase)
-            || Array.Exists(OfHeaders, word => name.EndsWith(word, StringComparison.OrdinalIgnoreCase))) && !ActingHeaders.Has(name);
+            || (name.LastIndexOf('-') is >= 0 and var last && OfHeaders.Contains(name.AsSpan(last)))) && !ActingHeaders.Has(name);
     }
 
     /// <summary>The names, for a person.</summary>
@@ -54,12 +56,15 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
     private static TenantMarks? InBody(DecodedOperation operation)
     {
         if (operation is not { Body.IsEmpty: false, ResourceProfile: { } kind } || !operation.IsJson()) return null;
+
+        // Most bodies have none of the words, and are not parsed.
+        var body = operation.Body.Span;
+        if (operation.Profile.Tenants.IsEmpty && body.IndexOf("amespace\""u8) < 0 && body.IndexOf("enant\""u8) < 0) return null;
         var beside = kind.Id is { Segments: [_, _, ..] segments } ? segments[..^1] : [];
         var listed = operation.Profile.Tenants.Where(static name => name.StartsWith('?')).Select(static name => name[1..]);
         foreach (var name in OfFields.Concat(listed))
         {
-            // Most bodies lack the word, and are not parsed.
-            if (operation.Body.Span.IndexOf(Encoding.UTF8.GetBytes($"\"{name}\"")) < 0) continue;
+            if (body.IndexOf(Encoding.UTF8.GetBytes($"\"{name}\"")) < 0) continue;
             if ((ValueAt([.. beside, name]) ?? (beside.IsEmpty ? null : ValueAt([name]))) is not { } value) continue;
             var (parameter, sent) = (OfFields.Contains(name) ? name.ToLowerInvariant() : name, Uri.EscapeDataString(value));
             return operation.Path.Split('/').Contains(sent) ? null : new([$"{parameter}={sent}"], []) { AreGuessed = true };

@@ -1,5 +1,3 @@
-using System.Text;
-
 namespace Cheops.Agent.Translation.Ids;
 
 /// <summary>What the name of a member says of the id in it, where no profile does: <c>user_id</c> names an item of <c>/users</c>.</summary>
@@ -60,17 +58,17 @@ public static class IdNames
     /// <summary>The words of a name, in lower case. One ends at a separator, or before a capital that follows a small letter.</summary>
     public static List<string> WordsOf(string name)
     {
-        var (words, word) = (new List<string>(), new StringBuilder());
+        var (words, start) = (new List<string>(), 0);
         for (var at = 0; at <= name.Length; at++)
         {
             var isPart = at < name.Length && char.IsLetterOrDigit(name[at]);
-            if (word.Length > 0 && (!isPart || (char.IsUpper(name[at]) && !char.IsUpper(name[at - 1]))))
+            if (at > start && (!isPart || (char.IsUpper(name[at]) && !char.IsUpper(name[at - 1]))))
             {
-                words.Add(word.ToString());
-                word.Clear();
+                words.Add(name[start..at].ToLowerInvariant());
+                start = at;
             }
 
-            if (isPart) word.Append(char.ToLowerInvariant(name[at]));
+            if (!isPart) start = at + 1;
         }
 
         return words;

@@ -151,5 +151,5 @@ internal sealed class OperationQueues
 
     // A create whose id the service chooses has a queue of its own, since no request can name its replicant yet.
     private static ReplicantKey QueueKey(OperationState operation) =>
-        operation.Key.MetaId.Length > 0 ? operation.Key : operation.Key with { MetaId = $"\0{operation.Id}" };
+        operation.Key.MetaId.Length > 0 ? operation.Key : operation.Key with { MetaId = operation.OwnQueue };
 }

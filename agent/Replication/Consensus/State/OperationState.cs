@@ -22,6 +22,9 @@ public sealed class OperationState
     /// <inheritdoc cref="OperationView.Id"/>
     public OperationId Id => View.Id;
 
+    /// <summary>What names a create's queue until it has a meta-id. No meta-id begins with that character.</summary>
+    public string OwnQueue => field ??= $"\0{Id}";
+
     /// <summary>The index of the operation's entry in the group's log.</summary>
     public long Index => View.Position;
 
