@@ -70,11 +70,11 @@ public sealed partial class ReplicationJudge
         // What was gone already is removed without a service doing anything.
         return name is null || TextOf(told, "kind") == "delete"
             ? itself
-            : JudgeDone(here, $"{here} tells that {name}", told, name).Concat(itself);
+            : JudgeDone($"{here} tells that {name}", told, name).Concat(itself);
     }
 
     // By what the services did, and the client was told.
-    private IEnumerable<string> JudgeDone(string here, string tells, JsonElement told, string operation)
+    private IEnumerable<string> JudgeDone(string tells, JsonElement told, string operation)
     {
         var (decision, steps, done) = (TextOf(told, "decision"), StepsOf(told).ToArray(), truth.History.AppliedAt(operation));
         foreach (var (site, _) in steps.Where(one => one.Step == "applied" && !done.Contains(one.Site)))
@@ -93,7 +93,7 @@ public sealed partial class ReplicationJudge
                 yield return $"{tells} is left out at {site}, whose service has carried it out";
         }
 
-        foreach (var site in done.Where(site => decision == "givenUp" && !WasSuspected(here, told, site)))
+        foreach (var site in done.Where(site => decision == "givenUp" && !WasSuspected(told, site)))
             yield return $"{tells} is given up, and the service of {site} has carried it out without a word";
 
         var client = truth.History.ToldOf(operation);
@@ -116,11 +116,10 @@ public sealed partial class ReplicationJudge
         operation.GetProperty("sites").GetProperty(site).TryGetProperty("answer", out var answer)
             && answer.GetString()!.StartsWith("the operation may have been executed, but", StringComparison.Ordinal);
 
-    // A step keeps the site's report when its replica is verified. A witness has no text of a report, and 0 stands for no response.
-    private static bool WasSuspected(string here, JsonElement operation, string site) =>
-        operation.GetProperty("sites") is var steps && steps.GetProperty(site) is var step
+    // A step keeps the site's report when its replica is verified.
+    private static bool WasSuspected(JsonElement operation, string site) => operation.GetProperty("sites").GetProperty(site) is var step
         && (TextOf(step, "step") != "skipped" || step.TryGetProperty("answer", out _)
-            || (step.TryGetProperty("status", out var status) && (status.GetInt32() != 0 || !steps.TryGetProperty(here, out _))));
+            || (step.TryGetProperty("status", out var status) && status.GetInt32() != 0));
 
     private bool IsExcused(string operation, bool mayBeDone) => Allowances.Excuse(Allowance.SkippedMayBeDone, operation, mayBeDone);
 
