@@ -99,7 +99,7 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
     {
         if (ChangeBody.Of(form) is not { } body) return null;
 
-        // Steps that were derived from the own fields alone would replace all that stands beside those.
+        // Without a read only the own fields are known. A patch rewritten from those would erase their neighbours.
         if (read is null && body.Steps is not null)
         {
             if (!body.HasOneValue)

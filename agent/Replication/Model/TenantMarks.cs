@@ -25,6 +25,8 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
 
     private static readonly string[] OfFields = ["namespace", "Namespace", "tenant", "Tenant"];
 
+    private static readonly byte[][] QuotedFields = Array.ConvertAll(OfFields, static name => Encoding.UTF8.GetBytes($"\"{name}\""));
+
     /// <summary>Whether the request has no such parameter, but a field of that name in its body.</summary>
     public bool AreGuessed { get; private init; }
 
@@ -52,6 +54,16 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
         ? $"the body's {Parameters[0]}"
         : string.Join(", ", Parameters.Select(static sent => $"?{sent.Split('=')[0]}").Concat(Headers));
 
+    private static bool HasFieldName(ReadOnlySpan<byte> body)
+    {
+        foreach (var name in QuotedFields)
+        {
+            if (body.IndexOf(name) >= 0) return true;
+        }
+
+        return false;
+    }
+
     // A write may take its tenant from a field beside its name, or at the top of its body, unless its path has the tenant.
     private static TenantMarks? InBody(DecodedOperation operation)
     {
@@ -59,7 +71,7 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
 
         // Most bodies have none of the words, and are not parsed.
         var body = operation.Body.Span;
-        if (operation.Profile.Tenants.IsEmpty && body.IndexOf("amespace\""u8) < 0 && body.IndexOf("enant\""u8) < 0) return null;
+        if (operation.Profile.Tenants.IsEmpty && !HasFieldName(body)) return null;
         var beside = kind.Id is { Segments: [_, _, ..] segments } ? segments[..^1] : [];
         var listed = operation.Profile.Tenants.Where(static name => name.StartsWith('?')).Select(static name => name[1..]);
         foreach (var name in OfFields.Concat(listed))

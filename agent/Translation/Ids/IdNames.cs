@@ -13,10 +13,7 @@ public static class IdNames
 
     private static readonly string[] People = ["user", "person", "account"];
 
-    /// <summary>Whether a name ends in a word for an id, as <c>ownerId</c> and <c>tag_ids</c> do.</summary>
-    public static bool IsId(string name) => IsId(WordsOf(name));
-
-    /// <inheritdoc cref="IsId(string)"/>
+    /// <summary>Whether a name's words end in one for an id, as those of <c>ownerId</c> and <c>tag_ids</c> do.</summary>
     internal static bool IsId(List<string> words) => words is [.., var last] && IsIdWord(last);
 
     /// <summary>Whether a name is nothing but a word for an id, as <c>@id</c> and <c>uid</c> are.</summary>

@@ -68,8 +68,13 @@ public sealed class ChangeMeaningTests : TwoClusters
         await HaveAsync(first, $"9 proxy=proxy:7 {second}");
     }
 
-    [Fact]
-    public async Task A_patch_at_a_site_that_has_own_fields_and_cannot_read_its_replica_erases_nothing()
+    [Theory]
+    [InlineData(Steps, "[{'op':'add','path':'/spec/minReadySeconds','value':5}]", false)]
+    [InlineData(Steps, "[{'op':'add','path':'/spec/minReadySeconds','value':5},{'op':'add','path':'/spec/x','value':1}]", true)]
+    [InlineData(Merge, "{'spec':{'minReadySeconds':5}}", false)]
+    [InlineData(Merge, "{'spec':{'minReadySeconds':5,'paused':true}}", false)]
+    public async Task A_patch_at_a_site_that_has_own_fields_and_cannot_read_its_replica_erases_nothing(
+        string type, string patch, bool isWarned)
     {
         await CreateAsync("&");
         await ChangeAsync("Site1", "PATCH", $"Scope: only(Site1)\r\n{Merge}", "{'spec':{'paused':true}}");
@@ -81,7 +86,8 @@ public sealed class ChangeMeaningTests : TwoClusters
             return isReadable ? cluster(asked) : Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(500, "{}"));
         };
 
-        await PatchAsync("Site1", "[{'op':'add','path':'/spec/minReadySeconds','value':5}]");
+        var head = await ChangeAsync("Site1", "PATCH", type, patch);
+        Assert.Equal(isWarned, head.Contains("cannot read its replica", StringComparison.Ordinal));
         await HaveAsync("2 web=shop:1", "9 proxy=proxy:7 web=shop:1");
         Assert.All(Clusters.Values, one => Assert.Equal("5", $"{one[Shop]!["spec"]!["minReadySeconds"]}"));
     }

@@ -22,7 +22,7 @@ public sealed class OperationState
     /// <inheritdoc cref="OperationView.Id"/>
     public OperationId Id => View.Id;
 
-    /// <summary>What names a create's queue until it has a meta-id. No meta-id begins with that character.</summary>
+    /// <summary>The name of a create's queue until the create has a meta-id. It begins with NUL, as no meta-id does.</summary>
     public string OwnQueue => field ??= $"\0{Id}";
 
     /// <summary>The index of the operation's entry in the group's log.</summary>
