@@ -100,7 +100,8 @@ internal sealed partial class Daemon : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        _ = Kill(-Pid, SigKill);
+        // The id is not given again while its group has a member. If another process has it by now, the group of that id is not ours.
+        if (!_process.HasExited || !Directory.Exists($"/proc/{Pid}")) _ = Kill(-Pid, SigKill);
         if (!_process.HasExited) await WaitAsync();
         _process.Dispose();
     }
