@@ -1,5 +1,4 @@
 using Cheops.Tests.System.Harness;
-using Cheops.Tests.System.Replication;
 
 namespace Cheops.Tests.System;
 
@@ -19,7 +18,7 @@ public sealed class CertificateTests : IAsyncLifetime
         {
             site.Services.Add(new FrontedService("shop", _service.Url, 18000));
             site.Settings["CHEOPS_MESH_LISTEN"] = site.MeshAddress;
-            ClockTests.WithClock(site);
+            FakeClock.PutInto(site);
         }
 
         return Task.CompletedTask;
@@ -54,7 +53,7 @@ public sealed class CertificateTests : IAsyncLifetime
     public async Task An_old_certificate_of_a_link_is_renewed_by_the_command_or_when_its_issuer_is_back()
     {
         // An agent looks at the age of its certificates once an hour by its clock. So the next look comes when that is set right.
-        foreach (var site in (Site[])[_issuer, _dialer]) await File.WriteAllTextAsync(ClockTests.ClockOf(site), "-1d\n");
+        foreach (var site in (Site[])[_issuer, _dialer]) FakeClock.Set(site, "-1d");
         await LinkAsync();
 
         await _issuer.Terminal.SetClockAsync(days: -80);

@@ -11,24 +11,19 @@ namespace Cheops.Tests.System;
 [Trait("Covers", "links")]
 public sealed class MembersAtWorkTests() : HostsTest(3)
 {
-    private const string ClockLibrary = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
-
     [Fact]
     public async Task Certificates_are_renewed_under_load_without_a_lost_request_and_new_keys_end_the_former_ones()
     {
         // One of them has a clock that is wrong, and was told so.
-        Assert.True(File.Exists(ClockLibrary), $"{ClockLibrary} is missing: apt-get install faketime");
-        (string, string)[] ahead(string hours) =>
-            [("LD_PRELOAD", ClockLibrary), ("FAKETIME", $"+{hours}h"), ("FAKETIME_DONT_FAKE_MONOTONIC", "1")];
         await Task.WhenAll(StartAsync(1), StartAsync(2));
         (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
         var line = await InviteAsync(2, "Site3");
-        await StartAsync(3, ahead("7"));
+        await StartAsync(3, FakeClock.With("+7h"));
         var refused = await CheopsAsync(3, "join", line);
         Assert.Contains("the clock here is 420 minutes ahead of the clock of Site2", refused.Error, StringComparison.Ordinal);
         Assert.Equal(1, refused.ExitCode);
         await StopAsync(3);
-        await StartAsync(3, ahead("3"));
+        await StartAsync(3, FakeClock.With("+3h"));
         (await CheopsAsync(3, "join", line)).Succeeded();
         Assert.Contains("the clock here is 180 minutes ahead of the clock of Site2", _agents[3]!.Log, StringComparison.Ordinal);
         await AllLinkedAsync(3);

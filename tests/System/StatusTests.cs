@@ -77,13 +77,13 @@ public sealed class StatusTests
             await IssueAsync(days: 3);
             await using var sites = await NumbersSites.StartAsync(2, 2, one =>
             {
-                ClockTests.WithClock(one);
+                FakeClock.PutInto(one);
                 if (one.Name != "Site1") return;
                 (one.Settings["CHEOPS_DATA"], one.Reloads) = (Path.Combine(disk, "data"), true);
                 (one.Settings["CHEOPS_TLS_CERT"], one.Settings["CHEOPS_TLS_KEY"]) = (certificate, key);
             });
             var site = sites.Mesh[1];
-            await File.WriteAllTextAsync(ClockTests.ClockOf(sites.Mesh[2]), "+3h\n");
+            FakeClock.Set(sites.Mesh[2], "+3h");
             var screen = await HoldAsync(site, "CheopsDiskLow", "CheopsCertificateExpiring", "CheopsClockSkew");
             Assert.Matches("Site2 .*3 hours ahead", screen);
             Assert.Matches("CHEOPS_TLS_CERT .*numbers .*3 days", screen);

@@ -19,10 +19,18 @@ internal sealed record Ran(int ExitCode, string Output, string Error)
     public void Failed(int exitCode, params string[] names) =>
         Assert.True(ExitCode == exitCode && names.All(name => Error.Contains(name, StringComparison.Ordinal)), All);
 
+    /// <summary>What it has printed, as JSON. Without any output, the test fails with the command's error.</summary>
+    /// <param name="more">What else may explain that.</param>
+    public JsonElement Json(Func<string>? more = null)
+    {
+        if (Output.Length == 0) Assert.Fail($"the command has printed nothing: {All}\n{more?.Invoke()}");
+        return JsonElement.Parse(Output);
+    }
+
     /// <summary>The names of the alerts that <c>cheops status -o json</c> has printed.</summary>
     public string[] Alerts() =>
     [
-        .. JsonElement.Parse(Output).GetProperty("alerts").EnumerateArray()
+        .. Json().GetProperty("alerts").EnumerateArray()
             .Select(static alert => alert.GetProperty("name").GetString()!).Distinct(),
     ];
 }

@@ -178,7 +178,7 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
     public Terminal Terminal => new(Agent, Environment(), NetworkNamespace)
     {
         SettingsFile = Reloads ? SettingsFile : null,
-        Clock = Surroundings.GetValueOrDefault("FAKETIME_TIMESTAMP_FILE"),
+        Clock = FakeClock.FileOf(this),
         Start = StartAsync,
     };
 

@@ -90,19 +90,19 @@ internal sealed class Terminal(Daemon agent, IReadOnlyDictionary<string, string>
     /// <summary>Sets the agent's clock some days ahead of the real one, and waits until a running agent goes by it.</summary>
     public async Task SetClockAsync(int days)
     {
-        // The agent reads the file at any time, and must not find it empty.
-        await File.WriteAllTextAsync($"{Clock}.new", days == 0 ? "+0\n" : days.ToString("+0d\n;-0d\n", CultureInfo.InvariantCulture));
-        File.Move($"{Clock}.new", Clock!, overwrite: true);
+        FakeClock.Set(Clock!, days == 0 ? "+0" : days.ToString("+0d;-0d", CultureInfo.InvariantCulture));
         await Wait.UntilAsync(
             $"the clock is {days} days ahead",
             async () => agent.HasExited || Math.Abs((await TimeAsync() - DateTimeOffset.UtcNow.AddDays(days)).TotalMinutes) < 10,
             more: () => agent.Log);
 
-        async Task<DateTimeOffset> TimeAsync() => JsonElement.Parse((await StatusAsync()).Output).GetProperty("time").GetDateTimeOffset();
+        async Task<DateTimeOffset> TimeAsync() => Parse(await StatusAsync()).GetProperty("time").GetDateTimeOffset();
     }
 
-    private static JsonElement.ArrayEnumerator AlertsIn(Ran status) =>
-        JsonElement.Parse(status.Output).GetProperty("alerts").EnumerateArray();
+    private JsonElement.ArrayEnumerator AlertsIn(Ran status) => Parse(status).GetProperty("alerts").EnumerateArray();
+
+    private JsonElement Parse(Ran status) =>
+        status.Json(() => $"The agent {(agent.HasExited ? $"has ended with {agent.ExitCode}" : "runs")}. Its log:\n{agent.Log}");
 
     // A unit gets none of the shell's variables, which would take precedence over its file.
     private async Task<string> ExecuteAsync(string unit, string key)

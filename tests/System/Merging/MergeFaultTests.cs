@@ -1,6 +1,5 @@
 using System.Globalization;
 using Cheops.Tests.System.Harness;
-using Cheops.Tests.System.Replication;
 
 namespace Cheops.Tests.System.Merging;
 
@@ -56,7 +55,7 @@ public sealed class MergeFaultTests : ShopSites
     [Fact]
     public async Task AClockThatIsAheadWinsOnceAndASiteThatWasAwayForMonthsGetsThePresentStateFromAThird()
     {
-        await StartAsync(3, ClockTests.WithClock);
+        await StartAsync(3, FakeClock.PutInto);
         await SetClockAsync(1, hours: 5);
         await SharedCut.RunAsync(Mesh, AClockIsAheadAsync);
 
@@ -72,7 +71,7 @@ public sealed class MergeFaultTests : ShopSites
 
         const int HalfAYear = 183 * 24;
         await SetClockAsync(1, HalfAYear);
-        await File.WriteAllTextAsync(ClockTests.ClockOf(Mesh[2]), $"+{HalfAYear}h\n");
+        FakeClock.Set(Mesh[2], $"+{HalfAYear}h");
         await Mesh[2].StartAsync();
         await BothHaveAsync("kept", "price=100 stock=7");
         await BothHaveAsync("new", "price=1");
@@ -127,7 +126,7 @@ public sealed class MergeFaultTests : ShopSites
 
     private async Task SetClockAsync(int site, int hours)
     {
-        await File.WriteAllTextAsync(ClockTests.ClockOf(Mesh[site]), $"+{hours}h\n");
+        FakeClock.Set(Mesh[site], $"+{hours}h");
         await Wait.UntilAsync($"the clock of Site{site} has jumped", async () =>
         {
             var date = (await SendAsync(site, "GET", "/v1/orders")).Fields["Date"];

@@ -6,26 +6,24 @@ namespace Cheops.Tests.System.Replication;
 /// <summary>Clocks that jump, by hours and backwards, under agents that run and over restarts: nothing depends on what they say.</summary>
 public sealed class ClockTests
 {
-    private const string Library = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
-
     [Fact]
     public async Task ClocksThatJumpChangeNothing()
     {
-        await using var sites = await NumbersSites.StartAsync(3, 3, WithClock);
+        await using var sites = await NumbersSites.StartAsync(3, 3, FakeClock.PutInto);
         var created = new Dictionary<string, string> { ["before"] = await sites.CreatedAsync(1, "before") };
 
         foreach (var (first, second) in ((string, string)[])[("+3h", "-3h"), ("-2d", "+40d"), ("+0", "-1h")])
         {
-            SetClock(sites, 1, first);
-            SetClock(sites, 2, second);
+            FakeClock.Set(sites.Mesh[1], first);
+            FakeClock.Set(sites.Mesh[2], second);
             await Task.WhenAll(SeenAsync(sites, 1, first), SeenAsync(sites, 2, second));
             await WorkAsync(sites, created, $"with {first} and {second}");
         }
 
         // A site that comes back in the past, and one in the future.
         await Task.WhenAll(sites.Mesh[1].KillAsync(), sites.Mesh[2].KillAsync());
-        SetClock(sites, 1, "-300d");
-        SetClock(sites, 2, "+300d");
+        FakeClock.Set(sites.Mesh[1], "-300d");
+        FakeClock.Set(sites.Mesh[2], "+300d");
         await Task.WhenAll(sites.Mesh[1].StartAsync(), sites.Mesh[2].StartAsync());
         await sites.Mesh.LinkedAsync();
         await WorkAsync(sites, created, "after a start");
@@ -69,21 +67,5 @@ public sealed class ClockTests
                 return (DateTimeOffset.Parse(answer.Fields["Date"], CultureInfo.InvariantCulture) - DateTimeOffset.UtcNow - jump).Duration()
                     < TimeSpan.FromMinutes(10);
             });
-    }
-
-    internal static string ClockOf(Site site) => Path.Combine(site.Directory, "clock");
-
-    private static void SetClock(NumbersSites sites, int site, string offset) =>
-        File.WriteAllText(ClockOf(sites.Mesh[site]), offset + "\n");
-
-    // The wall clock alone: no machine's monotonic clock jumps.
-    internal static void WithClock(Site site)
-    {
-        Assert.True(File.Exists(Library), $"{Library} is missing: apt-get install faketime");
-        File.WriteAllText(ClockOf(site), "+0\n");
-        site.Surroundings["LD_PRELOAD"] = Library;
-        site.Surroundings["FAKETIME_TIMESTAMP_FILE"] = ClockOf(site);
-        site.Surroundings["FAKETIME_CACHE_DURATION"] = "1";
-        site.Surroundings["FAKETIME_DONT_FAKE_MONOTONIC"] = "1";
     }
 }
