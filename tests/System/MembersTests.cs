@@ -144,14 +144,11 @@ public sealed class MembersTests() : HostsTest(4)
         await SeesAsync(2, "Site1 up Site4 up Site3 idle");
         await SeesAsync(3, "Site1 up Site4 up Site2 idle");
 
-        using (var known = JsonDocument.Parse((await CheopsAsync(3, "sites", "-o", "json")).Output))
-        {
-            Assert.Equal(
-                ["Site1 by ", "Site2 by Site1", "Site3 by Site1", "Site4 by Site2"],
-                known.RootElement.GetProperty("sites").EnumerateArray()
-                    .Select(one => $"{one.GetProperty("name")} by {(one.TryGetProperty("invitedBy", out var by) ? by : "")}")
-                    .Order(StringComparer.Ordinal));
-        }
+        Assert.Equal(
+            ["Site1 by ", "Site2 by Site1", "Site3 by Site1", "Site4 by Site2"],
+            (await CheopsAsync(3, "sites", "-o", "json")).Json().GetProperty("sites").EnumerateArray()
+                .Select(one => $"{one.GetProperty("name")} by {(one.TryGetProperty("invitedBy", out var by) ? by : "")}")
+                .Order(StringComparer.Ordinal));
 
         // Share, replicate, list.
         await Wait.UntilAsync("Site2 reaches Site3", async () => await WhoAsync(2, "Site3") == "Site3", more: () => _agents[2]!.Log);

@@ -126,7 +126,7 @@ public sealed class StatusTests
     }
 
     private static async Task<string[]> EventsAsync(Site site) =>
-        JsonElement.Parse((await site.CheopsAsync("status", "-o", "json")).Output).TryGetProperty("events", out var events)
+        (await site.CheopsAsync("status", "-o", "json")).Json().TryGetProperty("events", out var events)
             ? [.. events.EnumerateArray().Select(static one => $"{one.GetProperty("name")}")]
             : [];
 

@@ -113,7 +113,7 @@ public sealed class GiteaRepairTests(GiteaServers servers) : RepairTests(servers
         await DirectAsync(2, "POST", issues, new { title = "own" });
         await ShareAsync("POST", issues, new { title = "shared" });
         await DirectAsync(2, "PATCH", $"{issues}/2", new { title = "changed", state = "closed" });
-        var listed = JsonElement.Parse((await ReplicantsAsync("-o", "json")).Output).GetProperty("replicants")[0];
+        var listed = (await ReplicantsAsync("-o", "json")).Json().GetProperty("replicants")[0];
         await IsRepairedAsync("title", listed.GetProperty("path").GetString()!);
         Assert.Equal("open", (await DirectAsync(2, "GET", $"{issues}/2")).Json.GetProperty("state").GetString());
         Assert.Equal("own", (await DirectAsync(2, "GET", $"{issues}/1")).Json.GetProperty("title").GetString());
