@@ -34,6 +34,7 @@ run_filtered() {
 
   if [[ ${projects[*]} =~ Integration|System ]]; then want_packages nats-server python3 curl jq openssl procps; fi
   if [[ ${projects[*]} =~ System ]] && grep -q HangingDisk "${files[@]}"; then want_packages clang; fi
+  if [[ ${projects[*]} =~ System ]] && grep -q FakeClock "${files[@]}"; then want_packages clang faketime; fi
   # shellcheck disable=SC2013 # names without spaces
   for need in $(sed -n 's/.*Trait("Needs", "\([a-z0-9-]*\)").*/\1/p' "${files[@]}" | sort -u); do want "$need"; done
   if full && [[ ${projects[*]} =~ System ]]; then want_packages "${aot_packages[@]}" faketime; fi
