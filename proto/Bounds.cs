@@ -235,6 +235,9 @@ public static class Bounds
     /// <summary>Largest answer of an agent's API that a command reads.</summary>
     public const int ApiAnswerSizeMax = 16 * 1024 * 1024;
 
+    /// <summary>Most bytes of a request's body to the agent's API. The largest has a fleet's overrides.</summary>
+    public const int ApiBodySizeMax = 4 * 1024 * 1024;
+
     /// <summary>How long one command compares replicas. It reports that replicants are left after that.</summary>
     public const int CheckTimeMaxMs = 60_000;
 

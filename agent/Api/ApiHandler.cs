@@ -45,7 +45,7 @@ internal sealed class ApiHandler(AgentApi api, ChangeGuard changes) : IExchangeH
         var body = new ArrayBufferWriter<byte>();
         exchange.ArmBody();
         for (ReadOnlyMemory<byte> piece;
-            !(piece = await exchange.Body.ReadAsync()).IsEmpty && body.WrittenCount <= Bounds.JoinLineLengthMax; exchange.ArmBody())
+            !(piece = await exchange.Body.ReadAsync()).IsEmpty && body.WrittenCount <= Bounds.ApiBodySizeMax; exchange.ArmBody())
             body.Write(piece.Span);
         exchange.Disarm();
         return body.WrittenMemory;

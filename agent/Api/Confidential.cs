@@ -119,6 +119,8 @@ internal static class Confidential
         {
             if (site is { Detail.Length: > 0 }) site.Detail = Hidden;
         }
+
+        foreach (var edition in (fleet.Editions ?? []).Where(static one => one.Users.Length > 0)) edition.Users = Hidden;
     }
 
     private static ProgressResponse Redacted(ProgressResponse progress)

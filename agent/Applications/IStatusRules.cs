@@ -30,6 +30,9 @@ public interface IStatusRules
     /// <summary>What a resource's service has left to do at this site, or why it has given up; null when it is rolled out.</summary>
     (string Why, bool HasFailed)? LagOf(JsonObject resource) => null;
 
+    /// <summary>How many instances of a workload are available, and why those are too few. Null for a resource that is no workload.</summary>
+    (long Instances, string? Shortfall)? AvailabilityOf(JsonObject resource) => null;
+
     /// <summary>
     /// Merges the status of another site's share into <paramref name="whole"/>, before their numbers are summed. The whole is then
     /// finished only if both are. <paramref name="share"/> is null when that site does not respond.

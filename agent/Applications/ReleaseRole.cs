@@ -37,6 +37,15 @@ public readonly record struct ReleaseRole
     /// <summary>What that record says.</summary>
     public ReleaseState State { get; init; }
 
+    /// <summary>Whether that revision rolls the release back.</summary>
+    public bool IsRollback { get; init; }
+
+    /// <summary>For any other resource of a release: that release's name, with its container.</summary>
+    public string? MemberOf { get; init; }
+
+    /// <summary>For a resource that a tool makes anew at each sync: the name that all its runs share.</summary>
+    public string? SyncHook { get; init; }
+
     /// <summary>Whether it is a hook of an install, an upgrade or a rollback.</summary>
     public bool IsHook { get; init; }
 

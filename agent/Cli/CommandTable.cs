@@ -49,6 +49,16 @@ internal static class CommandTable
             ReplicantChangeCommands.Reset,
             GroupCommands.Lead),
         new(
+            "Change fleets",
+            OverrideCommand.Command,
+            FleetChangeCommands.Set,
+            FleetChangeCommands.Pause,
+            FleetChangeCommands.Resume,
+            FleetChangeCommands.Pin,
+            FleetChangeCommands.Unpin,
+            FleetChangeCommands.DropHook,
+            FleetChangeCommands.Delete),
+        new(
             "Resolve problems",
             RepairCommand.Command,
             ReplicantChangeCommands.Confirm,

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Fleets;
@@ -16,7 +17,11 @@ internal static class FleetCommands
     /// <summary>How long a take may fetch and write an edition.</summary>
     private const int TakeTimeMaxMs = 600_000;
 
-    private static readonly Positional Name = new("NAME", "the fleet");
+    public static readonly Positional Name = new("NAME", "the fleet");
+
+    public static readonly ImmutableArray<Option> Common = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile];
+
+    private static readonly Option All = new("--all", "", "show every site, and the history of the last 200 editions") { Short = "-a" };
 
     private static readonly Option Wait = new("--wait", "", "wait until the newest edition is stable, or its roll-out stands still");
 
@@ -33,20 +38,17 @@ internal static class FleetCommands
               ready      The site has applied the newest edition, its workloads run, and its Jobs have
                          succeeded.
               working    The site is applying the edition.
-              failed     The site's service refuses the edition, or the site has worked for 10 minutes. The site
-                         retries by itself.
+              failed     The site's service refuses the edition, the site has worked for 10 minutes, or a workload
+                         is no longer available. The site retries by itself.
               differs    A resource was changed or lost at the site. Run 'cheops replicants repair --site SITE'.
-              not heard  The site is down, or has not begun.
+              waiting    The site is up, and waits for its wave, its turn or its window, or is pinned.
+              down       Neither the author nor its neighbours hear the site.
 
-            A wave passes when one site is ready and none is working. The roll-out halts when more than a tenth
-            of a wave has failed, and in the last wave at least three sites. An edition is stable once it has
-            passed the last wave.
-
-            With --wait, the exit code is 0 when the newest edition is stable. It is 1 when the roll-out stands
-            still or the time is up.
+            With --wait, the exit code is 0 when the newest edition is stable, or a deletion is complete. It is 1
+            when the roll-out stops, no site matches, or the time is up.
             """,
         Positionals = [Name with { IsOptional = true }],
-        Options = [Wait, Timeout, Site, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = [Wait, Timeout, Site, All, .. Common],
         Examples = ["cheops fleets", "cheops fleets till --wait"],
         Run = ShowAsync,
     };
@@ -56,12 +58,11 @@ internal static class FleetCommands
         Name = "fleets proceed",
         Summary = "let a fleet's roll-out pass its open wave, and end any halt",
         Details = """
-            The wave passes even if its sites have failed. The command also releases an edition that is halted
-            before its first wave, because it deletes more than half of the fleet's resources. Run it at an
-            admin site.
+            The wave passes without its soak, even if its sites have failed. The command also releases an edition
+            that is halted before its first wave. Run it at an admin site.
             """,
         Positionals = [Name],
-        Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = Common,
         Examples = ["cheops fleets proceed till"],
         Run = static invocation => PostAsync<FleetInfo>(invocation, "proceed", static fleet => (FleetScreen.Of(fleet), true)),
     };
@@ -82,7 +83,7 @@ internal static class FleetCommands
             refuses the edition.
             """,
         Positionals = [Name],
-        Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = Common,
         Examples = ["cheops fleets take till"],
         Run = static invocation =>
             PostAsync<FleetTakenResponse>(invocation, "take", static taken => (FleetScreen.Of(taken), taken.Fleet.Here?.State != "failed")),
@@ -100,12 +101,12 @@ internal static class FleetCommands
               - A site that no longer matches a fleet keeps the fleet's resources.
             """,
         Positionals = [new("SITE… KEY=VALUE,…", "the sites, and then the labels") { IsRepeated = true }],
-        Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = Common,
         Examples = ["cheops sites label shop-0001 shop-0002 wave=1", "cheops sites label shop-0002 region=north,wave="],
         Run = LabelAsync,
     };
 
-    private static string PathOf(Invocation invocation) => $"{FleetsApi.FleetsPath}/{Uri.EscapeDataString(invocation.Positionals[0])}";
+    public static string PathOf(Invocation invocation) => $"{FleetsApi.FleetsPath}/{Uri.EscapeDataString(invocation.Positionals[0])}";
 
     private static async Task<int> ShowAsync(Invocation invocation)
     {
@@ -113,9 +114,9 @@ internal static class FleetCommands
         var seconds = invocation.Value(Timeout) is { } time ? MembershipCommands.SecondsOf(time) : int.MaxValue;
         if (seconds is null) return invocation.Fail(ExitCode.Mistake, "--timeout: expected a number and s, m, h or d, such as 30m");
         if (waits && !isNamed) return invocation.Fail(ExitCode.Mistake, "--wait needs the name of a fleet");
-        var query = invocation.Value(Site) is { } site ? $"?site={Uri.EscapeDataString(site)}" : "";
+        var query = QueryOf(invocation);
         if (query.Length > 0 && (waits || !isNamed))
-            return invocation.Fail(ExitCode.Mistake, "--site needs the name of a fleet, and excludes --wait");
+            return invocation.Fail(ExitCode.Mistake, $"{(invocation.Has(Site) ? "--site" : "--all")} needs the name of a fleet, and excludes --wait");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
 
         var reply = waits
@@ -125,19 +126,29 @@ internal static class FleetCommands
         await invocation.Out.WriteAsync(
             invocation.WantsJson ? reply.Body : isNamed ? FleetScreen.Of(reply.Read<FleetInfo>())
                 : FleetScreen.Of(reply.Read<FleetsResponse>()));
-        return waits && reply.Read<FleetInfo>().State != FleetInfo.IsStable ? ExitCode.Failed : ExitCode.Ok;
+        return waits && !HasArrived(reply.Read<FleetInfo>()) ? ExitCode.Failed : ExitCode.Ok;
     }
+
+    private static string QueryOf(Invocation invocation) =>
+        invocation.Value(Site) is { } site ? $"?site={Uri.EscapeDataString(site)}" : invocation.Has(All) ? "?view=all" : "";
+
+    // An edition without a site is stable at once, and has arrived nowhere. An author of an earlier release does not count its sites.
+    private static bool HasArrived(FleetInfo fleet) =>
+        fleet.State == FleetInfo.Deleted || (fleet.State == FleetInfo.IsStable && (fleet.SiteCount ?? fleet.Waves?.Length) != 0);
+
+    private static bool IsMoving(FleetInfo fleet) => fleet.State is FleetInfo.Writing or FleetInfo.Rolling
+        || (fleet.State == FleetInfo.Deleting && (fleet.Here?.State == "working" || fleet.Waves?.Any(static wave => wave.NotHeard > wave.Down) == true));
 
     private static async Task<ApiReply> AwaitAsync(Invocation invocation, ApiClient client, int seconds)
     {
         var (time, told) = (invocation.Context.Time, "");
         for (var (begun, still) = (time.GetTimestamp(), 0); ; await Task.Delay(TimeSpan.FromMilliseconds(PollMs), time))
         {
-            var reply = await client.GetAsync(PathOf(invocation));
+            var reply = await client.GetAsync($"{PathOf(invocation)}?view=polled");
             if (reply.Status != 200 || time.GetElapsedTime(begun).TotalSeconds >= seconds) return reply;
             var fleet = reply.Read<FleetInfo>();
-            still = fleet.State is FleetInfo.Writing or FleetInfo.Rolling ? 0 : still + 1;
-            if (fleet.State == FleetInfo.IsStable || still >= StillLooksMax) return reply;
+            still = IsMoving(fleet) ? 0 : still + 1;
+            if (fleet.State is FleetInfo.IsStable or FleetInfo.Deleted || still >= StillLooksMax) return reply;
             if (FleetScreen.ProgressOf(fleet) is var line && line != told) await invocation.Error.WriteLineAsync(told = line);
         }
     }

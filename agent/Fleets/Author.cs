@@ -29,13 +29,16 @@ internal sealed class Author
     private readonly FleetParts _parts;
     private readonly Fleet _fleet;
     private readonly SmallFiles _files;
-    private readonly DraftLog _log;
     private readonly long _start;
+    private volatile DraftLog _log;
+    private volatile Reviewed? _reviewed;
     private AuthorState _state;
     private long _firstWriteAt, _lastWriteAt;
     private volatile ReleaseHold? _hold;
     private volatile string _whyUnsettled = "";
     private bool _asksAgain;
+
+    private sealed record Reviewed(EditionName Newest, EditionName Stable, EditionReview Review);
 
     /// <param name="parts">The site.</param>
     /// <param name="fleet">The fleet.</param>
@@ -45,6 +48,7 @@ internal sealed class Author
     public Author(FleetParts parts, Fleet fleet, SmallFiles files, AuthorState state, Edition newest)
     {
         (_parts, _fleet, _files, _state, _start) = (parts, fleet, files, state, parts.Random());
+        if (state.Head.IsDeleted) ClearDraft(files);
         (_log, Waves) = (new(files, newest), new(parts, fleet, files));
         IsUnsettled = files.Read(IntentFile).Length > 0;
         _asksAgain = state.Head.Statement is not null && (!state.Head.IsStable || parts.IsCopy);
@@ -71,6 +75,24 @@ internal sealed class Author
     /// <summary>Whether a release holds the next edition back.</summary>
     public bool IsHeld => _hold is not null;
 
+    /// <summary>Whether new writes wait until the rolling edition is stable, halts or stands still.</summary>
+    public bool AwaitsRollout => Rollout.KeepsTurn(Head, Waves.StandsStill) && !_log.HasReturn;
+
+    /// <summary>How the newest edition differs from the stable one.</summary>
+    public EditionReview Review
+    {
+        get
+        {
+            var (head, known) = (Head, _reviewed);
+            if (known is null || (known.Newest, known.Stable) != (head.Newest, head.Stable))
+                _reviewed = known = new(head.Newest, head.Stable, ReviewOf(OutlineOf(head.Newest), head));
+            return known.Review;
+        }
+    }
+
+    /// <summary>Who makes the changes that are recorded next, until the write is settled.</summary>
+    public string User { get; set => field = Quotes.Cut(Printable.Line(value), EditionNote.TextLengthMax); } = "";
+
     /// <summary>Whether writes wait for an edition.</summary>
     public bool HasUnsigned => _log.Count > 0 || IsUnsettled;
 
@@ -96,10 +118,8 @@ internal sealed class Author
     public static void Clear(SmallFiles files)
     {
         files.Remove(FileName);
-        files.Remove(IntentFile);
-        files.Remove(NotesFile);
-        files.Remove(WaveKeeper.FileName);
-        DraftLog.Clear(files);
+        files.Remove(ReportBook.FileName);
+        ClearDraft(files);
     }
 
     public bool IsEndedBy(Head heard) => _state.IsEndedBy(heard);
@@ -113,7 +133,7 @@ internal sealed class Author
     /// <exception cref="FleetException">The fleet is full, or an earlier write is not settled.</exception>
     public async Task IntendAsync(ReadOnlyMemory<byte> intent, int addedEntries)
     {
-        if (!await SettleAsync()) throw new FleetException(503, $"{WhyHeld}. Retry when the service responds");
+        await RequireSettledAsync();
         if (_log.Count >= DraftLog.ChangesMax && Draft.Holds.Count == 0) Seal();
         if (WhyNoRoomFor(addedEntries) is not null || (addedEntries > 0 && _log.Count >= DraftLog.ChangesMax))
             throw new FleetException(422, Full);
@@ -122,13 +142,23 @@ internal sealed class Author
         foreach (var run in Draft.Running.ToList())
         {
             if (_fleet.Holdings.Find(run.Id) is not { Exists: true } held) continue;
-            if ((await _parts.Resources.ObserveAsync(Head, held)).State != StepState.Waiting)
-                Record(DraftChange.Of(DraftChangeKind.End, run.Address));
+            if ((await _parts.Resources.ObserveAsync(Head, held)).State is not StepState.Waiting and var state)
+            {
+                var outcome = state == StepState.Done ? ReleaseState.Deployed : ReleaseState.Failed;
+                Record(DraftChange.Of(DraftChangeKind.End, run.Address) with { Release = outcome });
+            }
         }
 
         _files.Write(IntentFile, intent.Span);
         IsUnsettled = true;
         Chore.Request();
+    }
+
+    /// <exception cref="FleetException">The fleet is deleted, or an earlier write is not settled.</exception>
+    public async Task RequireSettledAsync()
+    {
+        if (Head.IsDeleted) throw new FleetException(409, $"the fleet {_fleet.Name} has just been deleted");
+        if (!await SettleAsync()) throw new FleetException(503, $"{WhyHeld}. Retry when the service responds");
     }
 
     /// <summary>Stores what the intended deletion comes after outside the fleet. The next head tells the followers.</summary>
@@ -139,6 +169,7 @@ internal sealed class Author
     public void NoteSettled()
     {
         (IsUnsettled, _whyUnsettled, _lastWriteAt) = (false, "", _parts.Time.GetTimestamp());
+        User = "";
         _files.Remove(IntentFile);
     }
 
@@ -161,8 +192,27 @@ internal sealed class Author
     /// <summary>Records that a user has deleted what is at an address, and all within it.</summary>
     public void Delete(string address)
     {
-        Record(DraftChange.Of(DraftChangeKind.Delete, address));
+        // Tools delete their hooks and records as a matter of course.
+        var isReturn = !Head.IsStable && Draft.Find(address)?.Is(EntryMarks.Run | EntryMarks.Hook | EntryMarks.Record) == false
+            && Review.StableAt(address) is null && Review.Differs(address);
+        Record(DraftChange.Of(DraftChangeKind.Delete, address) with { IsReturn = isReturn });
         if (_fleet.Holdings.At(address) is { } beyond) _fleet.Holdings.Release(beyond);
+    }
+
+    /// <summary>Records a person's change that concerns no resource of this site.</summary>
+    public void Amend(DraftChange change, string user)
+    {
+        User = user;
+        Record(change);
+        User = "";
+    }
+
+    /// <summary>Signs the head that deletes the fleet, and drops the writes that no edition has. Reports are still taken.</summary>
+    public void End(bool removes)
+    {
+        Publish(Head.Deleted(removes));
+        (_log, _hold, IsUnsettled, _whyUnsettled) = (new(new(null), Edition.Empty), null, false, "");
+        ClearDraft(_files);
     }
 
     /// <summary>Signs an edition with all writes so far, if there are new ones.</summary>
@@ -184,6 +234,17 @@ internal sealed class Author
         _fleet.Offer(state.Head, _parts.Site);
     }
 
+    private static void ClearDraft(SmallFiles files)
+    {
+        files.Remove(IntentFile);
+        files.Remove(NotesFile);
+        DraftLog.Clear(files);
+    }
+
+    private Edition OutlineOf(EditionName name) => _fleet.Editions.Find(name.Root) ?? _fleet.Editions.Outline(name.Root) ?? Edition.Empty;
+
+    private EditionReview ReviewOf(Edition edition, Head head) => new(_parts, _fleet, edition, OutlineOf(head.Stable));
+
     private ImmutableArray<DeletionNote> DeletionNotes() =>
         DeletionNote.ReadAll(new(_files.Read(NotesFile))) is { IsEmpty: false } stored ? stored : Head.DeletionNotes;
 
@@ -192,7 +253,7 @@ internal sealed class Author
         if (!Draft.IsChangedBy(change)) return;
         var mine = change.Kind == DraftChangeKind.End ? [] : _fleet.Holdings.All.Where(held => Draft.Has(held.Id)).ToList();
         if (_log.Count == 0) _firstWriteAt = _parts.Time.GetTimestamp();
-        _log.Add(change, _start);
+        _log.Add(change with { User = User }, _start);
         (_hold, _lastWriteAt) = (Draft.Holds.Count > 0 ? Draft.Holds[0] : null, _parts.Time.GetTimestamp());
         Chore.Request();
 
@@ -225,7 +286,7 @@ internal sealed class Author
         {
             if (_fleet.Author != this) return WorkResult.Done;
             var isDue = _parts.HasPassed(_lastWriteAt, QuietMs) || _parts.HasPassed(_firstWriteAt, GatherMaxMs);
-            if (await SettleAsync() && isDue && _log.Count > 0 && Draft.Holds.Count == 0) Seal();
+            if (await SettleAsync() && isDue && _log.Count > 0 && Draft.Holds.Count == 0 && !AwaitsRollout) Seal();
 
             // Newcomers cannot check a signature of former keys. A head is of use only when somebody hears it.
             var isOutdated = _asksAgain || Head.Statement!.Signer != _parts.Trust.Key || EpochNow != Head.Epoch;
@@ -239,11 +300,12 @@ internal sealed class Author
 
     private void Seal()
     {
-        var edition = Draft.ToEdition();
+        var edition = Draft.ToEdition() with { IsGated = Head.Settings.GatesSites };
         var stamp = Math.Max(Head.Newest.Epoch == Head.Epoch ? Head.Newest.Stamp + 1 : 0, _parts.NowUnixMs / 1000);
         var name = new EditionName(_fleet.Editions.Put(edition), Head.Epoch, stamp, Head.Newest.Number + 1);
-        var deletesMost = edition.DeletesMostOf(_fleet.Editions.Outline(Head.Stable.Root) ?? Edition.Empty);
-        Publish(Rollout.Begin(Head with { DeletionNotes = DeletionNotes() }, name, deletesMost, Waves.Sites(Head), _parts.NowUnixMs));
+        var (halt, head) = (ReviewOf(edition, Head).Halt, Head with { DeletionNotes = DeletionNotes() });
+        _fleet.History.Add(_log.NoteOf(name), Head.Stable);
+        Publish(Rollout.Begin(head, name, halt, Waves.Sites(Head), _parts.NowUnixMs, Waves.StandsStill));
         _log.Fold();
         _fleet.Follower.NoteAuthored(name);
         _parts.Tell($"edition {name.Number} of the fleet {_fleet.Name} is signed, with {Plural.Of(edition.Entries.Length, "resource")}");

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cheops.Agent.Fleets.State;
+using Cheops.Proto;
 using Cheops.Store;
 
 namespace Cheops.Agent.Fleets;
@@ -14,6 +15,7 @@ internal sealed class DraftLog
 
     private readonly SmallFiles _files;
     private readonly List<long> _places = [];
+    private readonly SortedSet<string> _users = new(StringComparer.Ordinal), _charts = new(StringComparer.Ordinal);
 
     /// <summary>Reads the changes that a start finds.</summary>
     public DraftLog(SmallFiles files, Edition newest)
@@ -43,6 +45,12 @@ internal sealed class DraftLog
     /// <summary>Whether a stored change was lost.</summary>
     public bool HasGap { get; }
 
+    /// <summary>Whether one of them takes back what the rolling edition has brought.</summary>
+    public bool HasReturn { get; private set; }
+
+    /// <summary>The note of the edition that they make.</summary>
+    public EditionNote NoteOf(EditionName name) => new(name, Listed(_users), Listed(_charts), Count);
+
     public static void Clear(SmallFiles files) => FilesIn(files).ForEach(files.Remove);
 
     /// <exception cref="IOException">It is not durable, and is not in the draft.</exception>
@@ -58,11 +66,16 @@ internal sealed class DraftLog
     {
         List<long> folded = [.. _places];
         _places.Clear();
+        _users.Clear();
+        _charts.Clear();
+        HasReturn = false;
         foreach (var place in folded) _files.Remove(FileOf(place));
     }
 
     private static List<string> FilesIn(SmallFiles files) =>
         [.. files.Names.Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal))];
+
+    private static string Listed(SortedSet<string> names) => Quotes.Cut(string.Join(", ", names), EditionNote.TextLengthMax);
 
     private static string FileOf(long place) => Prefix + place.ToString(CultureInfo.InvariantCulture);
 
@@ -70,5 +83,12 @@ internal sealed class DraftLog
     {
         Draft.Apply(change);
         _places.Add(change.At.Place);
+        HasReturn |= change.IsReturn;
+        if (change.User.Length > 0) _users.Add(change.User);
+
+        // Of a chart that is written in several versions, as by a rollback after a failure, the last one counts.
+        if (change.Chart.Length == 0) return;
+        _charts.RemoveWhere(known => known.Split(' ')[0] == change.Chart.Split(' ')[0]);
+        _charts.Add(change.Chart);
     }
 }

@@ -18,12 +18,25 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
     // A crash may have set their baselines back to a state that the service has too.
     private readonly HashSet<string> _uncomparedSinceStart = new(StringComparer.Ordinal);
 
+    // A person has written them for this site alone, and so accepts what their own fields hide.
+    private readonly HashSet<string> _accepted = new(StringComparer.Ordinal);
+
     private readonly RepairBudget _budget = new(Edition.EntriesMax, parts.Time);
 
     /// <summary>What is wrong with each resource that has drifted.</summary>
     public IEnumerable<string> Findings =>
         fleet.Holdings.All.Where(static held => held is { Finding.Length: > 0, State: not HoldingState.Failed })
-            .Select(static held => $"{held.Entry.Address} {held.Finding}");
+            .Select(static held => $"{held.Entry.Address} {held.Finding}")
+            .Concat(fleet.Holdings.All.Where(static held => held.Own is [{ HidesChange: true }, ..]).Select(held =>
+                $"{held.Entry.Address} keeps its own {held.Own[0].Name}, which hides a change of the fleet. To take the change, run "
+                + $"'cheops replicants reset {held.Entry.Address}' at {parts.Site}. To keep the field, write it with only({parts.Site}) again"));
+
+    /// <summary>This site's own fields, for people; empty for none.</summary>
+    public string OwnFields => fleet.Holdings.All.Where(static held => !held.Own.IsEmpty).ToList() is [var first, ..] all
+        ? Report.Shorten(
+            $"{string.Join(", ", first.Own.Select(static own => own.Name).Order(StringComparer.Ordinal))} of {first.Entry.Address}"
+            + (all.Count > 1 ? $" (and fields of {Plural.Of(all.Count - 1, "more resource")})" : ""))
+        : "";
 
     /// <summary>Has each resource compared at its next observation, whatever that shows.</summary>
     public void Start()
@@ -42,6 +55,19 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         }
 
         fleet.Follower.Chore.Enqueue();
+    }
+
+    /// <summary>Has a resource compared at once whose own fields have changed. A box may be lost at any time.</summary>
+    public void NoteOwnFields(string address, bool areAccepted)
+    {
+        lock (_suspects)
+        {
+            _suspects.Add(address);
+            if (areAccepted) _accepted.Add(address);
+        }
+
+        fleet.Follower.Chore.Enqueue();
+        if (areAccepted) fleet.Follower.Chore.Tick();
     }
 
     /// <summary>Stores that a read has not shown a resource, until the next pass compares it. The caller has the fleet's turn.</summary>
@@ -65,12 +91,16 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
     /// <param name="isNewEdition">Whether all resources are compared, and their drift is repaired whatever the setting.</param>
     public async Task LookAsync(Edition edition, bool isNewEdition)
     {
-        List<string> suspects;
+        List<string> suspects, accepted;
         lock (_suspects)
         {
-            suspects = [.. _suspects.Order(StringComparer.Ordinal)];
+            (suspects, accepted) = ([.. _suspects.Order(StringComparer.Ordinal)], [.. _accepted]);
             _suspects.Clear();
+            _accepted.Clear();
         }
+
+        foreach (var held in accepted.Select(fleet.Holdings.At).Where(static held => held?.Own is [{ HidesChange: true }, ..]))
+            fleet.Holdings.Put(held! with { Own = [.. held.Own.Select(static own => own with { HidesChange = false })] });
 
         foreach (var held in isNewEdition ? Comparable : suspects.Select(fleet.Holdings.At).OfType<Holding>())
         {
@@ -81,10 +111,9 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
 
             lock (_suspects) _uncomparedSinceStart.Remove(held.Entry.Address);
             parts.Resources.BeginRepair(held, out var cause)?.Dispose();
-            var finding = FindingOn(held, result, cause);
-            var repairs = finding.Length > 0 && cause.Length == 0 && (isNewEdition
-                || (edition.Entries.Any(entry => entry.Address == held.Entry.Address) && MayRepair(held.Entry, finding)));
-            if (repairs || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = repairs });
+            var (finding, seen) = (FindingOn(held, result, cause), held.Seeing(result.Own));
+            var repairs = finding.Length > 0 && cause.Length == 0 && (isNewEdition || MayRepair(edition, held.Entry, finding));
+            if (repairs || finding != held.Finding || seen != held) fleet.Holdings.Put(seen with { Finding = finding, IsStale = repairs });
             if (repairs && result.State == StepState.Missing) await BringContainersAsync(held.Entry);
         }
     }
@@ -152,8 +181,9 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             : Report.Shorten($"{finding}{cause}. No edition changes it until you run {fleet.RepairCommand}");
     }
 
-    private bool MayRepair(Entry entry, string finding)
+    private bool MayRepair(Edition edition, Entry entry, string finding)
     {
+        if (!edition.Entries.Any(one => one.Address == entry.Address)) return false;
         if (parts.DriftOf(fleet.Head.Service) != DriftMode.Repair || _budget.IsSpent(entry.Address)) return false;
         _budget.Spend(entry.Address);
         parts.Warn($"{entry.Address} of the fleet {fleet.Name} {finding}. The agent is repairing it (CHEOPS_DRIFT)");

@@ -31,6 +31,7 @@ internal sealed class Fleet
         (_parts, _head, _hasHeardNeighbours, _offeredAt) = (parts, head, hasHeardNeighbours, parts.Time.GetTimestamp());
         _files = parts.Files(FileOf(head.Name) + ".d");
         (Editions, Transfer, Holdings) = (new(_files) { Damaged = NoteDamage }, new(parts, this), new(parts, this, _files));
+        (SiteEdition, Ending, History) = (new(parts, this), new(parts, this, _files), new(parts, this, _files));
         (Follower, Reporter, LostWrites) = (new(parts, this, _files), new(parts, this, _files), new(parts, this, _files));
         _fetch = new(parts, $"fetching the fleet {head.Name}", FetchAsync);
     }
@@ -47,6 +48,12 @@ internal sealed class Fleet
     public EditionTransfer Transfer { get; }
 
     public Holdings Holdings { get; }
+
+    public SiteEdition SiteEdition { get; }
+
+    public FleetEnding Ending { get; }
+
+    public EditionHistory History { get; }
 
     public Follower Follower { get; }
 
@@ -82,16 +89,17 @@ internal sealed class Fleet
     /// <summary>Whether somebody has the turn, so that the holdings may lag behind the index.</summary>
     public bool IsBusy => _turns.IsTaken(this);
 
-    public string WhyNoAuthor => _head.Author == _parts.Site
+    public string WhyNoAuthor => _head.IsDeleted ? $"the fleet {Name} is deleted" : _head.Author == _parts.Site
         ? $"{_parts.Site} is no longer the author of the fleet {Name}, since its disk lacks an edition that it has signed: "
             + $"run 'cheops fleets take {Name}'"
         : $"{_head.Author}, the author of the fleet {Name}, is down or does not respond. If that site is lost, "
             + $"run 'cheops fleets take {Name}' at an admin site";
 
     /// <summary>Completes when no background work runs, once the agent closes.</summary>
-    public Task Ended => Task.WhenAll(_fetch.Ended, Follower.Chore.Ended, Reporter.Chore.Ended, _author?.Chore.Ended ?? Task.CompletedTask);
+    public Task Ended => Task.WhenAll(
+        _fetch.Ended, Follower.Chore.Ended, Reporter.Chore.Ended, History.Chore.Ended, _author?.Chore.Ended ?? Task.CompletedTask);
 
-    private bool HasLostAuthor => _author is null && _head.Author == _parts.Site;
+    private bool HasLostAuthor => _author is null && _head.Author == _parts.Site && !_head.IsDeleted;
 
     /// <summary>The name of a fleet's file among the heads. A file's name has no dot.</summary>
     public static string FileOf(string name) => Convert.ToHexStringLower(Encoding.ASCII.GetBytes(name));
@@ -111,7 +119,7 @@ internal sealed class Fleet
         Review();
     }
 
-    public bool Matches(string site) => _parts.Labels.Of(site).Include(_head.Labels);
+    public bool Matches(string site) => _head.Matches(_parts.Labels.Of(site));
 
     /// <summary>Whether this site applies the editions. One that merely lacks the service does, and reports that as a failure.</summary>
     public bool IsFollowedHere => Matches(_parts.Site) && !_parts.Links.Lacks(_parts.Site, _head.Service);
@@ -131,7 +139,7 @@ internal sealed class Fleet
             if (_author is { } author && author.IsEndedBy(head))
             {
                 (_ended, _author) = (author, null);
-                _parts.Warn(head.Author == _parts.Site ? WhyNoAuthor : $"{head.Author} has taken over as the author of the fleet {Name}");
+                TellOfSuccessor(author.Head, head);
             }
             else if (_head.Statement is not null && !head.Supersedes(_head))
             {
@@ -169,8 +177,9 @@ internal sealed class Fleet
     {
         if (MayHaveForgotten && MayHaveContents(_parts.Site) && Interlocked.Exchange(ref _hasToldForgotten, 1) == 0) TellForgotten();
         _fetch.Tick();
+        History.Chore.Tick();
         _author?.Chore.Tick();
-        Follower.Chore.Tick();
+        Follower.Tick();
         Reporter.Tick();
     }
 
@@ -198,11 +207,30 @@ internal sealed class Fleet
         return author;
     }
 
+    private void TellOfSuccessor(Head own, Head head)
+    {
+        if (!own.IsDeleted)
+            _parts.Warn(head.Author == _parts.Site ? WhyNoAuthor : $"{head.Author} has taken over as the author of the fleet {Name}");
+        if (head.Epoch == own.Epoch) return;
+        if (head.Generation < own.Generation)
+        {
+            _parts.RaiseIncident(
+                $"{head.Author} has taken the fleet {Name} without having heard of its deletion. So that fleet is back, and any new fleet "
+                + $"of the name is lost. See 'cheops fleets {Name}'");
+        }
+        else if (head.Generation == own.Generation && !own.IsDeleted && (own.Selector != head.Selector || !own.Settings.Says(head.Settings)))
+        {
+            _parts.RaiseIncident(
+                $"{head.Author} has taken the fleet {Name} without its latest labels, settings or pins. Compare 'cheops fleets {Name}' with "
+                + "what you had set");
+        }
+    }
+
     // The draft may have acknowledged writes that no edition has.
     private void EndAuthor()
     {
         if (_ended is not { } ended) return;
-        LostWrites.Remember(Editions.Put(ended.Snapshot()));
+        if (!ended.Head.IsDeleted && ended.Head.Generation == _head.Generation) LostWrites.Remember(Editions.Put(ended.Snapshot()));
         Follower.MarkAllStale();
         Author.Clear(_files);
         _ended = null;
@@ -216,6 +244,7 @@ internal sealed class Fleet
     private void NoteDamage()
     {
         _parts.Warn($"a file of the fleet {Name} is damaged on the disk, and will be fetched again");
+        SiteEdition.Invalidate();
         _fetch.Request();
     }
 
@@ -240,17 +269,18 @@ internal sealed class Fleet
         using (await TakeTurnAsync())
         {
             if (head != _head || _ended is not null) return WorkResult.Poll;
-            if (_parts.Trust.IsAdmin(_parts.Site) && Editions.Find(head.Newest.Root) is { } newest)
+            if (_parts.Trust.IsAdmin(_parts.Site) && !Ending.IsDue && !head.IsDeleted && Editions.Find(head.Newest.Root) is { } newest)
                 LostWrites.Compare(head.Newest.Root, newest);
             if (isWhole) DropUnneeded(head);
         }
 
+        if (isWhole && _parts.Trust.IsAdmin(_parts.Site) && !_parts.Links.IsEarlier(head.Author)) History.Chore.Request();
         return isWhole ? WorkResult.Done : WorkResult.Retry;
     }
 
     // The one that this site may begin comes first.
     private List<EditionName> WantedOf(Head head) =>
-        [.. new[] { head.EditionFor(Head.WaveOf(_parts.Labels.Of(_parts.Site))), head.Newest, head.Stable }.Distinct()];
+        [.. new[] { head.EditionFor(_parts.Site, _parts.Labels.Of(_parts.Site)), head.Newest, head.Stable }.Distinct()];
 
     // A site that has stopped matching keeps the contents of its holdings. Its service has them anyway, and they identify its resources.
     private void DropUnneeded(Head head)
@@ -258,6 +288,6 @@ internal sealed class Fleet
         ObjectHash[] editions = MayHaveContents(_parts.Site) ? [head.Newest.Root, head.Stable.Root, Follower.Progress.Edition.Root] : [];
         var entries = LostWrites.All.Select(static lost => lost.Entry).Concat(_author?.Snapshot().Entries ?? [])
             .Concat(Holdings.All.Select(static held => held.Entry));
-        Editions.KeepOnly([.. editions, .. LostWrites.Seen], entries.Select(static entry => entry.Content));
+        Editions.KeepOnly([.. editions, .. LostWrites.Seen], entries.Select(static entry => entry.Content).Concat(SiteEdition.Contents));
     }
 }

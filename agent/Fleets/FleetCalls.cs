@@ -38,9 +38,13 @@ internal sealed class FleetCalls(FleetSite site, FleetCommands commands)
         {
             FleetCall.Objects => new(fleet.Transfer.Serve(caller, ref request)),
             FleetCall.Reports => new(fleet.Reporter.ServeAsync(caller, Statement.ReadAll(ref request, StatementKind.Report))),
-            FleetCall.Awake when Parts.Trust.IsAdmin(caller) => new(WaveKeeper.ServeAwake(Parts, fleet, request.Byte())),
-            FleetCall.Status when fleet.Head.Author == Parts.Site => DescribeAsync(caller, fleet, proceeds: request.Byte() != 0),
+            FleetCall.Awake when Parts.Trust.IsAdmin(caller) => new(Presence.Serve(Parts, fleet, request.Byte())),
+            FleetCall.Status when fleet.Head.Author == Parts.Site =>
+                DescribeAsync(caller, fleet, proceeds: request.Byte() != 0, (FleetView)request.Byte()),
             FleetCall.Here when MayChange(caller, fleet) => new(ApiJson.Write(FleetInfos.Here(Parts, fleet, withQuotes: true))),
+            FleetCall.History when Parts.Trust.IsAdmin(caller) => new(fleet.History.Serve(EditionName.Read(ref request))),
+            FleetCall.Command when fleet.Head.Author == Parts.Site && MayChange(caller, fleet) =>
+                commands.Changes.ServeAsync(fleet, request.Text(Bounds.SiteNameLengthMax), request.Bytes(Edition.ContentSizeMax)),
             FleetCall.Restore when MayChange(caller, fleet) =>
                 RestoreAsync(fleet, LostWrite.Read(ref request), request.Bytes(Edition.ContentSizeMax), request.IsWhole),
             _ => default,
@@ -49,9 +53,9 @@ internal sealed class FleetCalls(FleetSite site, FleetCommands commands)
 
     private bool MayChange(string caller, Fleet fleet) => Parts.Trust.IsAdmin(caller) && Parts.Trust.MayWrite(caller, fleet.Head.Service);
 
-    private async ValueTask<ReadOnlyMemory<byte>?> DescribeAsync(string caller, Fleet fleet, bool proceeds) =>
+    private async ValueTask<ReadOnlyMemory<byte>?> DescribeAsync(string caller, Fleet fleet, bool proceeds, FleetView view) =>
         !Parts.Trust.IsAdmin(caller) || (proceeds && !MayChange(caller, fleet)) ? Absent.Bytes
-            : ApiJson.Write(proceeds ? await commands.ProceedAsync(fleet) : FleetInfos.Of(Parts, fleet));
+            : ApiJson.Write(proceeds ? await commands.ProceedAsync(fleet) : await FleetInfos.OfAsync(Parts, fleet, view));
 
     private static async ValueTask<ReadOnlyMemory<byte>?> RestoreAsync(
         Fleet fleet, LostWrite lost, ReadOnlyMemory<byte> content, bool isWhole) =>

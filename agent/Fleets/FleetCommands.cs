@@ -18,6 +18,8 @@ internal sealed class FleetCommands(FleetSite site)
 
     public FleetSite Site => site;
 
+    public FleetChanges Changes => field ??= new(this);
+
     private FleetParts Parts => site.Parts;
 
     /// <summary>The fleet of a name. An admin site asks the others for one that it has not heard of yet.</summary>
@@ -31,24 +33,24 @@ internal sealed class FleetCommands(FleetSite site)
     /// <exception cref="FleetException">There is none.</exception>
     public Fleet Require(string name)
     {
-        string[] known = [.. site.All.Select(static fleet => fleet.Name)];
+        string[] known = [.. site.Living.Select(static fleet => fleet.Name)];
         return site.Find(name)
             ?? throw new FleetException(404, $"{Parts.Site} knows no fleet '{Printable.Line(name)}'{NearestName.Hint(name, known)}");
     }
 
     /// <summary>A fleet with its waves, if the author responds.</summary>
-    public async Task<FleetInfo> DescribeAsync(Fleet fleet)
+    public async Task<FleetInfo> DescribeAsync(Fleet fleet, FleetView view = FleetView.Summary)
     {
-        var own = FleetInfos.Of(Parts, fleet);
+        var own = await FleetInfos.OfAsync(Parts, fleet, view);
         if (fleet.Head.Author == Parts.Site || !Parts.Trust.IsAdmin(Parts.Site)) return own;
-        if (await AskAuthorAsync(fleet, proceeds: false) is { } told)
+        if (await AskAuthorAsync(fleet, proceeds: false, view) is { } told)
         {
             // A person may act here on what they are told.
             if (told.Stable != own.Stable) await site.News.AskAsync(fleet.Head.Author);
             return told;
         }
 
-        (own.State, own.Reason) = (FleetInfo.Unknown, fleet.WhyNoAuthor);
+        if (!fleet.Head.IsDeleted) (own.State, own.Reason) = (FleetInfo.Unknown, fleet.WhyNoAuthor);
         return own;
     }
 
@@ -68,11 +70,22 @@ internal sealed class FleetCommands(FleetSite site)
                 + $"Run 'cheops fleets {fleet.Name}' there");
     }
 
+    /// <inheritdoc cref="OverrideChange.List"/>
+    public async Task<OverridesResponse> ListOverridesAsync(Fleet fleet)
+    {
+        if (fleet.Author is null) return OverrideChange.List(Parts, fleet, null);
+        using var turn = await fleet.TakeTurnAsync();
+        return OverrideChange.List(Parts, fleet, fleet.Author?.Snapshot());
+    }
+
     /// <summary>Passes the open wave whatever its reports say, and ends any halt.</summary>
     /// <exception cref="FleetException">This site is no admin, the author does not respond, or corrections are held.</exception>
     public async Task<FleetInfo> ProceedAsync(Fleet fleet)
     {
         RequireAdmin(fleet);
+        if (fleet.Head.IsDeleted) throw new FleetException(409, fleet.WhyNoAuthor);
+        if (fleet.Head.Settings.IsPaused)
+            throw new FleetException(409, $"the fleet {fleet.Name} is paused. Run 'cheops fleets resume {fleet.Name}' first");
         if (fleet.Head.Author != Parts.Site)
             return await AskAuthorAsync(fleet, proceeds: true) ?? throw new FleetException(503, fleet.WhyNoAuthor);
 
@@ -82,7 +95,7 @@ internal sealed class FleetCommands(FleetSite site)
 
             // The newest edition may still be the thief's, although a person has corrected its resources.
             if (author.Head.Halt == Halt.Stolen) await author.SealNowAsync();
-            if (!author.Head.IsStable) author.Publish(Rollout.Pass(author.Head, author.Waves.Sites(author.Head), Parts.NowUnixMs));
+            if (!author.Head.IsStable) author.Publish(Rollout.Proceed(author.Head, author.Waves.Sites(author.Head), Parts.NowUnixMs));
         }
 
         Parts.Tell($"an administrator has let the fleet {fleet.Name} proceed");
@@ -121,6 +134,8 @@ internal sealed class FleetCommands(FleetSite site)
         var fleet = Require(name);
         RequireAdmin(fleet);
         var (former, isAuthor) = (fleet.Head, fleet.Author is not null);
+        if (former.IsDeleted) throw new FleetException(409, $"{fleet.WhyNoAuthor}. A write with its name and labels creates a new one");
+        await fleet.Ending.RequireCompleteAsync();
         if (!isAuthor) await LeadAsync(fleet);
         await fleet.Follower.Chore.RunNowAsync();
         return new()
@@ -188,7 +203,7 @@ internal sealed class FleetCommands(FleetSite site)
 
     /// <summary>The fleets whose resources a site has, by what is known here.</summary>
     public IEnumerable<Fleet> FleetsAt(string at, string service) =>
-        site.All.Where(fleet => (fleet.Matches(at) || fleet.Head.Author == at) && (service.Length == 0 || fleet.Head.Service == service));
+        site.Living.Where(fleet => (fleet.Matches(at) || fleet.Head.Author == at) && (service.Length == 0 || fleet.Head.Service == service));
 
     private static T? Read<T>(ReadOnlyMemory<byte>? response)
         where T : ApiBody => response is { } json ? ApiJson.TryRead<T>(Encoding.UTF8.GetString(json.Span)) : null;
@@ -208,16 +223,17 @@ internal sealed class FleetCommands(FleetSite site)
         }
     }
 
-    private void RequireAdmin(Fleet fleet)
+    /// <exception cref="FleetException">This site is no admin.</exception>
+    public void RequireAdmin(Fleet fleet)
     {
         if (!Parts.Trust.IsAdmin(Parts.Site))
             throw new FleetException(
                 403, $"{Parts.Site} is not an admin site (CHEOPS_ADMINS). The author of the fleet {fleet.Name} is {fleet.Head.Author}");
     }
 
-    private async Task<FleetInfo?> AskAuthorAsync(Fleet fleet, bool proceeds)
+    private async Task<FleetInfo?> AskAuthorAsync(Fleet fleet, bool proceeds, FleetView view = FleetView.Summary)
     {
-        var request = new EntryWriter().Text(fleet.Name).Byte(proceeds ? (byte)1 : (byte)0).Written;
+        var request = new EntryWriter().Text(fleet.Name).Byte(proceeds ? (byte)1 : (byte)0).Byte((byte)view).Written;
         var told = Read<FleetInfo>(await Parts.Links.CallAsync(fleet.Head.Author, FleetCall.Status, request));
         foreach (var one in told?.Sites ?? []) one.Detail = Quotes.Withheld(Report.Marked(one.Detail));
         told?.Here = FleetInfos.Here(Parts, fleet).Here;
@@ -237,6 +253,7 @@ internal sealed class FleetCommands(FleetSite site)
             foreach (var edition in new[] { head.Newest, head.Stable }) await fleet.Transfer.FetchAsync(edition.Root, mayOpenLink: true);
             using var turn = await fleet.TakeTurnAsync();
             if (head != fleet.Head) continue;
+            if (head.IsDeleted || fleet.Ending.IsDue) throw new FleetException(409, $"the fleet {head.Name} has just been deleted");
 
             var whole =
                 new[] { head.Newest, fleet.Follower.Progress.Edition, head.Stable }.Where(one => fleet.Editions.Find(one.Root) is not null);
@@ -253,6 +270,8 @@ internal sealed class FleetCommands(FleetSite site)
                 Epoch = epoch.AfterThefts(Parts.Trust.Distrust.Stolen.Count),
                 Number = 0,
                 Round = 0,
+                Admitted = [],
+                Replacements = 0,
                 Newest = newest,
                 Stable = stable,
                 Wave = newest == head.Newest && !isStolen ? head.Wave : 0,

@@ -14,6 +14,8 @@ internal sealed class FleetParts
 
     public required IFleetResources Resources { get; init; }
 
+    public required IFleetContents Contents { get; init; }
+
     public required LabelBook Labels { get; init; }
 
     /// <summary>The files of a folder. The one without a name has the heads.</summary>
@@ -43,6 +45,9 @@ internal sealed class FleetParts
     public CancellationToken Closing { get; init; }
 
     public long NowUnixMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>The time in this site's zone.</summary>
+    public DateTime LocalNow => Time.GetLocalNow().DateTime;
 
     public bool HasPassed(long timestamp, int ms) => Time.GetElapsedTime(timestamp).TotalMilliseconds >= ms;
 }

@@ -22,7 +22,7 @@ internal sealed class FleetService(FleetParts parts, FleetCalls calls, IMesh mes
     [
         Declare("/news"), Declare("/labels"), Declare("/objects"), Declare("/reports"), Declare("/awake"),
         Declare("/status", CommandTimeoutMs), Declare("/restore", CommandTimeoutMs), Declare("/repair", CommandTimeoutMs),
-        Declare("/here", CommandTimeoutMs),
+        Declare("/here", CommandTimeoutMs), Declare("/history"), Declare("/command", CommandTimeoutMs),
     ];
 
     public static AgentCall<Payload, Payload> DeclarationOf(FleetCall call) => Declarations[(int)call];

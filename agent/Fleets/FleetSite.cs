@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Support;
-using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Fleets;
 
@@ -62,8 +61,10 @@ internal sealed class FleetSite
 
     public NewsExchange News { get; }
 
-    /// <summary>The fleets, by their names.</summary>
+    /// <summary>The fleets, by their names. A deleted one keeps its head for the sites that were down.</summary>
     public IEnumerable<Fleet> All => _fleets.Values;
+
+    public IEnumerable<Fleet> Living => All.Where(static fleet => !fleet.Head.IsDeleted);
 
     public bool Any => !_fleets.IsEmpty;
 
@@ -74,7 +75,10 @@ internal sealed class FleetSite
     /// <summary>Completes when no background work runs, once the agent closes.</summary>
     public Task Ended => Task.WhenAll([News.Chore.Ended, _detour.Ended, _labels.Ended, .. All.Select(static fleet => fleet.Ended)]);
 
+    /// <summary>The fleet of a name, also one that is deleted.</summary>
     public Fleet? Find(string name) => _fleets.GetValueOrDefault(name);
+
+    public Fleet? FindLiving(string name) => Find(name) is { Head.IsDeleted: false } fleet ? fleet : null;
 
     /// <summary>Reads the stored fleets. One whose head is damaged comes back with a neighbour's.</summary>
     /// <exception cref="IOException">The files cannot be read.</exception>
@@ -142,37 +146,71 @@ internal sealed class FleetSite
     /// <summary>The fleet of a name, if this site or a neighbour knows one. A site that has just come may lack the news.</summary>
     public async Task<Fleet?> FindAnywhereAsync(string name)
     {
-        if (Find(name) is null) await News.AskAllAsync(AskedBeforeFoundingMax);
+        if (FindLiving(name) is null) await News.AskAllAsync(AskedBeforeFoundingMax);
         if (IsUnproven(name) && _parts.Trust.IsAdmin(_parts.Site)) await News.AskAdminsAsync();
-        return Find(name);
+        return FindLiving(name);
     }
 
     /// <summary>Whether other sites have a fleet of a name whose author was removed, and no admin site has confirmed it.</summary>
     public bool IsUnproven(string name) => Find(name) is null && _unproven.Contains(name);
 
-    /// <summary>The fleet of a name. If there is none, this site becomes the author of a new one.</summary>
+    /// <summary>The fleet of a name, also a deleted one. If there is none, this site becomes the author of a new one.</summary>
     /// <exception cref="FleetException">There are too many fleets.</exception>
-    public Fleet Found(string name, string service, Labels labels)
+    public Fleet Found(string name, string service, Selector selector)
     {
         lock (_gate)
         {
             if (Find(name) is { } known) return known;
             RequireRoom();
-
-            // Of two foundings the earlier wins.
-            var epoch = new Epoch(1, -((_parts.NowUnixMs << 16) | (_parts.Random() & 0xFFFF)));
-            var head = new Head { Name = name, Service = service, Labels = labels, Author = _parts.Site, Epoch = epoch };
-            var fleet = NewFleet(head, _isRelearning);
-            fleet.Lead(head);
-            _parts.Tell($"this site is the author of the new fleet {name}, for the sites with {labels}");
-            return Add(fleet);
+            var head = FirstHead(name, service, selector, null);
+            return Add(Lead(NewFleet(head, _isRelearning), head));
         }
     }
 
-    /// <exception cref="FleetException">There are too many fleets for another.</exception>
-    public void RequireRoom()
+    /// <summary>The fleet of a name. If there is none, or it is deleted, this site becomes the author of a new one.</summary>
+    /// <exception cref="FleetException">There are too many fleets, or the deletion is not complete here.</exception>
+    public async Task<Fleet> FoundAsync(string name, string service, Selector selector)
     {
-        if (_fleets.Count >= FleetsMax) throw new FleetException(422, $"a mesh has at most {FleetsMax} fleets: use an existing fleet");
+        await RequireRoomAsync(name);
+        var fleet = Found(name, service, selector);
+        if (!fleet.Head.IsDeleted) return fleet;
+        using var turn = await fleet.TakeTurnAsync();
+        return !fleet.Head.IsDeleted ? fleet
+            : fleet.Ending.IsDue ? throw new FleetException(503, $"the fleet {name} has just been deleted. Retry in a moment")
+            : Lead(fleet, FirstHead(name, service, selector, fleet.Head));
+    }
+
+    /// <exception cref="FleetException">This site cannot found a fleet of a name now.</exception>
+    public async Task RequireRoomAsync(string name)
+    {
+        if (Find(name) is not { } known) RequireRoom();
+        else await known.Ending.RequireCompleteAsync();
+    }
+
+    private void RequireRoom()
+    {
+        if (_fleets.Count >= FleetsMax)
+            throw new FleetException(422, $"a mesh has at most {FleetsMax} names of fleets: use an existing fleet, or a deleted one's name");
+    }
+
+    // Of two foundings the earlier wins.
+    private Head FirstHead(string name, string service, Selector selector, Head? deleted) => new()
+    {
+        Name = name,
+        Service = service,
+        Labels = selector.Required,
+        Selector = selector,
+        Author = _parts.Site,
+        Epoch = new((deleted?.Epoch.Count ?? 0) + 1, -((_parts.NowUnixMs << 16) | (_parts.Random() & 0xFFFF))),
+        Settings = FleetSettings.OfNewFleet,
+        End = deleted?.End,
+    };
+
+    private Fleet Lead(Fleet fleet, Head first)
+    {
+        fleet.Lead(first);
+        _parts.Tell($"this site is the author of the new fleet {first.Name}, for the sites with {first.Selector}");
+        return fleet;
     }
 
     // An admin that was invited after the author's removal cannot check its signature, and must be able to take the fleet.
@@ -209,7 +247,7 @@ internal sealed class FleetSite
             (_distrust, _distrustSince) = (distrust, _parts.Time.GetTimestamp());
         if (_distrustSince is not { } since || !_parts.HasPassed(since, VoidLabelsMs) || !News.IsCurrent) return;
         _distrustSince = null;
-        foreach (var fleet in All.Where(static one => one.IsStolen))
+        foreach (var fleet in Living.Where(static one => one.IsStolen))
         {
             var trouble = $"no admin has taken the fleet {fleet.Name} from the stolen {fleet.Head.Author}";
             if (_parts.Trust.IsAdmin(_parts.Site)) _parts.RaiseIncident($"{trouble}. Run 'cheops fleets take {fleet.Name}'");

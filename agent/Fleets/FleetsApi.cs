@@ -13,12 +13,16 @@ namespace Cheops.Agent.Fleets;
 internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetCommands?> open) : IApiSection
 {
     /// <summary>
-    /// GET lists the fleets. Below a name, GET asks the author, or the site of <c>?site=</c>. <c>/proceed</c> and <c>/take</c> take POST.
+    /// GET lists the fleets. Below a name, GET asks the author, or the site of <c>?site=</c>; <c>?view=all</c> names all sites and editions.
+    /// GET of <c>/overrides</c> lists those. <c>/proceed</c> and <c>/take</c> take POST, and so do <c>/set</c>, <c>/pause</c>,
+    /// <c>/resume</c>, <c>/pin</c>, <c>/unpin</c>, <c>/override</c>, <c>/drop-hook</c> and <c>/delete</c>, with a JSON body.
     /// </summary>
     public const string FleetsPath = "/_cheops/v1/fleets";
 
     /// <summary>POST with <c>?labels=KEY=VALUE,…</c> labels the sites of the body, which has white space between them.</summary>
     public const string LabelsPath = "/_cheops/v1/labels";
+
+    private static readonly string[] Below = ["proceed", "take", "overrides", .. FleetChanges.Verbs];
 
     /// <inheritdoc/>
     public ImmutableArray<string> Paths { get; } = [FleetsPath, LabelsPath];
@@ -26,24 +30,25 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
     /// <inheritdoc/>
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
-        var below = request.Path == LabelsPath ? null : request.Path[FleetsPath.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries);
-        if (below is not (null or [] or [_] or [_, "proceed" or "take"])
-            || (below is not null && !request.Path.StartsWith(FleetsPath, StringComparison.Ordinal)))
-            return ApiAnswer.Failure(trust.Site, 404, "not-found", "The path does not exist", $"{FleetsPath}/NAME has /proceed and /take");
+        var below = request.Path == LabelsPath ? null
+            : request.Path.StartsWith(FleetsPath, StringComparison.Ordinal)
+                ? request.Path[FleetsPath.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries)
+            : ["", ""];
+        if (below is not (null or [] or [_]) && (below is not [_, var last] || !Below.Contains(last)))
+            return ApiAnswer.Failure(trust.Site, 404, "not-found", "The path does not exist", $"{FleetsPath}/NAME has /{string.Join(", /", Below)}");
 
-        var isRead = below is [] or [_];
+        var isRead = below is [] or [_] or [_, "overrides"];
         if (isRead ? request.Method is not (HttpMethod.Get or HttpMethod.Head) : request.Method != HttpMethod.Post)
             return ApiAnswer.Failure(
                 trust.Site, 405, "method-not-allowed", "The method is not allowed", $"{request.Path} takes {(isRead ? "GET" : "POST")}");
-        var at = request.Query.GetValueOrDefault("site", "");
-        if ((!isRead || at.Length > 0) && !request.MayChange)
+        if ((below is null or [_, _] || request.Query.GetValueOrDefault("site", "").Length > 0) && !request.MayChange)
             return ApiAnswer.Failure(
                 trust.Site, 403, "not-local", "Only from this machine", "run the command on the agent's own machine");
 
         try
         {
             await Scheduling.Yield();
-            return ApiAnswer.Json(200, below is null ? Label(request) : await RunAsync(below, at), request);
+            return ApiAnswer.Json(200, below is null ? Label(request) : await RunAsync(below, request), request);
         }
         catch (IOException e)
         {
@@ -51,27 +56,37 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         }
     }
 
-    private async Task<ApiBody> RunAsync(string[] below, string at)
+    private async Task<ApiBody> RunAsync(string[] below, ApiRequest request)
     {
         var commands = open();
         if (below is [])
         {
-            var all = commands?.Site.All.Select(fleet => FleetInfos.Of(commands.Site.Parts, fleet));
-            return new FleetsResponse { Site = trust.Site, Fleets = [.. all ?? []] };
+            var all = new List<FleetInfo>();
+            foreach (var fleet in commands?.Site.All ?? []) all.Add(await FleetInfos.OfAsync(commands!.Site.Parts, fleet, FleetView.Polled));
+            return new FleetsResponse { Site = trust.Site, Fleets = [.. all.Where(static one => one.State != FleetInfo.Deleted)] };
         }
 
         if (commands is null) throw new FleetException(
                 404, $"{trust.Site} is linked to no other site, so it has no fleets. "
                     + "If it has lost its disk, invite it again, or restore its backup");
-        var name = Uri.UnescapeDataString(below[0]);
+        var (name, at) = (Uri.UnescapeDataString(below[0]), request.Query.GetValueOrDefault("site", ""));
+        var view = request.Query.GetValueOrDefault("view") switch { "all" => FleetView.Whole, "polled" => FleetView.Polled, _ => FleetView.Summary };
         return below switch
         {
             [_, "take"] => await commands.TakeAsync(name),
-            [_, _] => await commands.ProceedAsync(await commands.RequireAsync(name)),
+            [_, "proceed"] => await commands.ProceedAsync(await commands.RequireAsync(name)),
+            [_, "overrides"] => await commands.ListOverridesAsync(await commands.RequireAsync(name)),
+            [_, var verb] => await commands.Changes.RunAsync(name, verb, ChangeIn(request)),
             _ when at.Length > 0 => await commands.DescribeAtAsync(await commands.RequireAsync(name), at),
-            _ => await commands.DescribeAsync(await commands.RequireAsync(name)),
+            _ => await commands.DescribeAsync(await commands.RequireAsync(name), view),
         };
     }
+
+    private static FleetChangeRequest ChangeIn(ApiRequest request) =>
+        request.Body.Length > Bounds.ApiBodySizeMax ? throw new FleetException(413, $"a request has at most {Bounds.ApiBodySizeMax} bytes")
+        : request.Body.IsEmpty ? new()
+        : ApiJson.TryRead<FleetChangeRequest>(Encoding.UTF8.GetString(request.Body.Span))
+            ?? throw new FleetException(422, "the body is not the JSON of a change to a fleet");
 
     private LabelsResponse Label(ApiRequest request)
     {

@@ -12,6 +12,13 @@ internal sealed record FollowProgress(EditionName Edition, FollowState State, st
 {
     public static FollowProgress None { get; } = new(default, FollowState.NotHeard, "");
 
+    /// <inheritdoc cref="ReportMarks.Broken"/>
+    public bool IsBroken { get; init; }
+
+    /// <inheritdoc cref="Report.OwnFields"/>
+    public string OwnFields { get; init; } = "";
+
+    /// <remarks>Each start finds out anew what is broken, and the holdings have the own fields.</remarks>
     public ReadOnlyMemory<byte> Write() => Edition.Write(new EntryWriter()).Byte((byte)State).Text(Quotes.Vouched(Detail)).Written;
 
     public static FollowProgress Read(ReadOnlyMemory<byte> written)

@@ -10,6 +10,11 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
 {
     private static readonly StepResult Unread = new(StepState.Waiting, "its content is being fetched");
 
+    /// <summary>How long a refused step is left alone while later ones are polled.</summary>
+    private const int RefusalPauseMs = 30_000;
+
+    private readonly Dictionary<(FollowStepKind Kind, long Id, ObjectHash Content), (StepResult Result, long At)> _refused = [];
+
     // The create that this start has begun and not finished. Any other that is only begun is settled by a read.
     private Holding? _creating;
 
@@ -44,8 +49,24 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
         return StepResult.Done;
     }
 
+    /// <summary>Has each refused step tried again at its next turn.</summary>
+    public void ForgetRefusals() => _refused.Clear();
+
+    /// <summary>Runs a step, unless it has just been refused. A pass that waits for a Job is repeated every second.</summary>
+    public async Task<StepResult> RunUnlessRefusedAsync(FollowStep step)
+    {
+        var key = (step.Kind, step.Entry.Id, step.Entry.Content);
+        if (_refused.TryGetValue(key, out var last) && !parts.HasPassed(last.At, RefusalPauseMs)) return last.Result;
+        var result = await RunAsync(step);
+        if (result.State == StepState.Failed) _refused[key] = (result, parts.Time.GetTimestamp());
+        return result;
+    }
+
     public async Task<StepResult> RunAsync(FollowStep step)
     {
+        if (step.Kind != FollowStepKind.Release && fleet.SiteEdition.Refusals.GetValueOrDefault(step.Entry.Address) is { } refusal)
+            return About(step.Entry, new(StepState.Failed, refusal));
+
         var held = Holdings.Find(step.Entry.Id);
         switch (step.Kind)
         {
@@ -56,8 +77,9 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
             case FollowStepKind.Inherit:
                 // Until the write that follows, the content says which fields the site has from the former resource.
                 var content = step.Entry.Is(EntryMarks.Run) ? step.Entry.Content : step.Former!.Entry.Content;
-                Holdings.Put(step.Former! with { Entry = step.Entry with { Content = content }, IsStale = true });
-                Holdings.Forget(step.Former!);
+                var marks = step.Entry.Marks | (step.Former!.Entry.Marks & EntryMarks.Overridden);
+                Holdings.Put(step.Former with { Entry = step.Entry with { Content = content, Marks = marks }, IsStale = true });
+                Holdings.Forget(step.Former);
                 return StepResult.Done;
             case FollowStepKind.Release:
                 Holdings.Release(held!);
@@ -139,7 +161,7 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
 
         // A run that is gone is not missed.
         if (result.State != StepState.Done && !(isRun && result.State == StepState.Missing)) return result;
-        Holdings.Put(held with
+        Holdings.Put(held.Seeing(result.Own) with
         {
             Entry = entry,
             IsStale = false,

@@ -20,13 +20,16 @@ internal sealed class Follower
     private long? _settlingSince;
     private WritePlace? _followed;
     private bool _isNewEdition;
+    private bool _hasStartedFailed;
+    private bool _wasInWindow = true;
     private volatile bool _isRepairing;
 
     public Follower(FleetParts parts, Fleet fleet, SmallFiles files)
     {
         (_parts, _fleet, _files, _steps) = (parts, fleet, files, new(parts, fleet));
         (Progress, Drift) = (FollowProgress.Read(files.Read(FileName)), new(parts, fleet));
-        _isNewEdition = Progress.State == FollowState.Working;
+        Workloads = new(parts, fleet);
+        (_isNewEdition, _hasStartedFailed) = (Progress.State == FollowState.Working, Progress.State == FollowState.Failed);
         Chore = new(parts, $"following the fleet {fleet.Name}", RunAsync);
     }
 
@@ -34,7 +37,12 @@ internal sealed class Follower
 
     public DriftWatch Drift { get; }
 
+    public WorkloadWatch Workloads { get; }
+
     public Chore Chore { get; }
+
+    /// <summary>Whether the site may begin an edition now. A new box does not stay empty until its window opens.</summary>
+    public bool IsInWindow => Progress.Edition.IsNone || _fleet.Head.Settings.Window?.IsOpen(_parts.LocalNow) != false;
 
     // The resources become the site's own, so that a person can delete them.
     private bool IsAbandoned => _fleet.IsStolen && (_fleet.IsTakeOverdue || Progress.State == FollowState.NotHeard);
@@ -44,10 +52,17 @@ internal sealed class Follower
     {
         if (_fleet.HoldsPaths) Claim(areStale: false);
         Drift.Start();
+        Progress = Progress with { OwnFields = Drift.OwnFields };
 
         // A holding is marked as stale before its change is sent. Only the progress tells of a deletion.
         foreach (var held in _fleet.Holdings.All.Where(one => one.Exists && (one.IsStale || Progress.State == FollowState.Working)))
             _parts.Resources.NoteInterrupted(held);
+    }
+
+    public void Tick()
+    {
+        if (IsInWindow != _wasInWindow && (_wasInWindow = !_wasInWindow)) Chore.Request();
+        Chore.Tick();
     }
 
     /// <summary>A person's repair: it writes every resource, takes over those in its way, and deletes what the edition lacks.</summary>
@@ -56,6 +71,7 @@ internal sealed class Follower
         using (await _fleet.TakeTurnAsync())
         {
             _isRepairing = true;
+            _steps.ForgetRefusals();
             MarkAllStale();
         }
 
@@ -80,13 +96,16 @@ internal sealed class Follower
     {
         using var turn = await _fleet.TakeTurnAsync();
         var (head, author) = (_fleet.Head, _fleet.Author);
+        if (_fleet.Ending.IsDue) return await EndAsync(head);
+        if (head.IsDeleted) return WorkResult.Done;
 
         // An author that has ended before its first edition has nothing to be ready for.
         if (author is null && (!_fleet.IsFollowedHere || Target().IsNone || IsAbandoned))
         {
             foreach (var held in Progress.State == FollowState.NotHeard ? [] : _fleet.Holdings.All.Where(static one => one.Exists))
                 _parts.Resources.Release(head, held);
-            Set(Progress with { State = FollowState.NotHeard, Detail = "" });
+            Set(Progress with { State = FollowState.NotHeard, Detail = "", IsBroken = false });
+            Workloads.Review();
             return WorkResult.Done;
         }
 
@@ -94,15 +113,62 @@ internal sealed class Follower
         var result = author is { IsUnsettled: true }
             ? new(StepState.Waiting, "the result of a write is not known yet")
             : await PassAsync(edition);
-        if (result.State != StepState.Waiting) _isRepairing = false;
-        Set(Progress with { State = StateOf(result), Detail = Report.Shorten(result.Detail) });
-        return result.State switch
+        var (troubles, ownFields) = (await FindBrokenAsync(), Progress.OwnFields);
+        var told = troubles.Count > 0 && result.State != StepState.Failed ? new(StepState.Failed, FirstOf(troubles)) : result;
+        Set(Progress with
         {
-            StepState.Waiting => WorkResult.Poll,
-            StepState.Failed => WorkResult.Retry,
-            _ => WorkResult.Done,
-        };
+            State = StateOf(told),
+            Detail = Report.Shorten(told.Detail),
+            IsBroken = troubles.Count > 0,
+            OwnFields = Drift.OwnFields,
+        });
+        if (Progress.OwnFields != ownFields) _fleet.Reporter.Tick();
+        return Conclude(result);
     }
+
+    private WorkResult Conclude(StepResult result)
+    {
+        if (result.IsPending) return WorkResult.Poll;
+        _isRepairing = false;
+        _steps.ForgetRefusals();
+        return result.State == StepState.Failed ? WorkResult.Retry : WorkResult.Done;
+    }
+
+    // A site that had failed must not be ready after a start only because it has not looked yet.
+    private async Task<List<string>> FindBrokenAsync()
+    {
+        Workloads.Review();
+        foreach (var held in _hasStartedFailed ? Workloads.Watched : []) await Workloads.LookAsync(held);
+        _hasStartedFailed = false;
+        return Workloads.Troubles;
+    }
+
+    // Deletes or releases what the site has of a deleted fleet. Neither a window nor a wave holds that back.
+    private async Task<WorkResult> EndAsync(Head head)
+    {
+        _fleet.SiteEdition.Forget();
+        Workloads.Review();
+        var (result, hasFollowed) = (await _steps.SettleBegunAsync(Edition.Empty), Progress.State != FollowState.NotHeard);
+        if (result.State == StepState.Done)
+            result = await new FollowPass(_parts, _fleet, _steps, static _ => Task.FromResult<string?>(null)).RunAsync(_fleet.Ending.Steps(head), null);
+        if (result.State == StepState.Done)
+        {
+            Set(FollowProgress.None);
+            (_followed, _isNewEdition) = (null, false);
+            _fleet.Ending.Complete(head, hasFollowed);
+            if (hasFollowed) _parts.Tell($"the fleet {head.Name} is deleted, and has ended at this site");
+        }
+        else
+        {
+            var state = result.State == StepState.Failed ? FollowState.Failed : FollowState.Working;
+            Set(Progress with { State = state, Detail = Report.Shorten(result.Detail), IsBroken = state == FollowState.Failed });
+        }
+
+        return Conclude(result);
+    }
+
+    private static string FirstOf(List<string> findings) =>
+        $"{findings[0]}{(findings.Count > 1 ? $" (and {Plural.Of(findings.Count - 1, "more resource")})" : "")}";
 
     // A site that has failed stays so while it only tries again. Else each retry would end the halt.
     private FollowState StateOf(StepResult result) => result.State switch
@@ -123,7 +189,8 @@ internal sealed class Follower
             if (Progress.State is FollowState.Ready or FollowState.Differs)
                 _followed = _fleet.Editions.Outline(Progress.Edition.Root)?.Ancestry.LastOrDefault();
             (_settlingSince, _isNewEdition) = (null, true);
-            Set(new(target, FollowState.Working, ""));
+            _steps.ForgetRefusals();
+            Set(Progress with { Edition = target, State = FollowState.Working, Detail = "" });
         }
 
         return edition;
@@ -131,8 +198,9 @@ internal sealed class Follower
 
     private EditionName Target()
     {
-        var allowed = _fleet.Head.EditionFor(Head.WaveOf(_parts.Labels.Of(_parts.Site)));
-        return allowed.IsNone || _fleet.IsStolen || Progress.Edition.IsAfter(allowed) || _fleet.Editions.Find(allowed.Root) is null
+        var allowed = _fleet.Head.EditionFor(_parts.Site, _parts.Labels.Of(_parts.Site));
+        var waits = !IsInWindow && _fleet.Editions.Find(Progress.Edition.Root) is not null;
+        return allowed.IsNone || _fleet.IsStolen || waits || Progress.Edition.IsAfter(allowed) || _fleet.Editions.Find(allowed.Root) is null
             ? Progress.Edition
             : allowed;
     }
@@ -146,103 +214,48 @@ internal sealed class Follower
     }
 
     // The detail of a pass that is done says how the site differs.
-    private async Task<StepResult> PassAsync(Edition edition)
+    private async Task<StepResult> PassAsync(Edition common)
     {
         _steps.Overwrites = _isRepairing;
+        if (_isRepairing && await RunAllAsync(EndsOfFailedRuns(), null, common) is { State: not StepState.Done } left) return left;
+        if (_fleet.SiteEdition.Of(common) is not { } edition) return new(StepState.Waiting, "a content is being fetched");
         if (await _steps.SettleBegunAsync(edition) is { State: not StepState.Done } unsettled) return unsettled;
-        if (_isRepairing && await RunAllAsync(EndsOfFailedRuns(), null) is { State: not StepState.Done } left) return left;
         await Drift.LookAsync(edition, _isNewEdition && _fleet.Author is null);
         _isNewEdition = false;
 
         var plan = new FollowPlan(edition, _steps.Settled, isAuthor: _fleet.Author is not null, _followed);
         if (_isRepairing) plan.Steps.AddRange(plan.Beyond.Select(FollowPlan.EndOf));
-        if (await RunAllAsync(plan.Steps, plan) is { State: not StepState.Done } stopped) return stopped;
+        if (await RunAllAsync(plan.Steps, plan, edition) is { State: not StepState.Done } stopped) return stopped;
         if (_fleet.Author is null && await ObserveAsync(edition, EntryMarks.RollsOut | EntryMarks.Run) is { State: not StepState.Done } lag)
             return lag;
 
         var beyond = _isRepairing ? [] : await Drift.ReleaseMissingAsync(plan.Beyond);
-        List<string> findings = [.. Drift.Findings, .. beyond.Select(static held => $"{held.Entry.Address} is no longer in the fleet")];
-        return findings is [var first, ..]
-            ? new(StepState.Done, $"{first}{(findings.Count > 1 ? $" (and {Plural.Of(findings.Count - 1, "more resource")})" : "")}")
-            : StepResult.Done;
+        List<string> findings =
+        [
+            .. Drift.Findings, .. _fleet.SiteEdition.Findings,
+            .. beyond.Select(static held => $"{held.Entry.Address} is no longer in the fleet"),
+        ];
+        return findings.Count > 0 ? new(StepState.Done, FirstOf(findings)) : StepResult.Done;
     }
 
     private List<FollowStep> EndsOfFailedRuns() =>
         [.. _fleet.Holdings.All.Where(static held => held is { State: HoldingState.Failed, IsStale: true }).Select(FollowPlan.EndOf)];
 
-    private async Task<StepResult> RunAllAsync(List<FollowStep> steps, FollowPlan? plan)
+    private Task<StepResult> RunAllAsync(List<FollowStep> steps, FollowPlan? plan, Edition edition)
     {
         var (head, begun) = (_fleet.Head, Progress.Edition);
-        foreach (var step in steps)
-        {
-            _parts.Closing.ThrowIfCancellationRequested();
-            if (_fleet.Author is null && (!_fleet.IsFollowedHere || (head != _fleet.Head && Target() != begun)))
-                return new(StepState.Waiting, "a newer edition has arrived");
+        return new FollowPass(_parts, _fleet, _steps, WhyWaitingAsync).RunAsync(steps, plan);
 
-            var startsRun = step.Kind == FollowStepKind.Write && step.Entry.Is(EntryMarks.Run)
-                && _fleet.Holdings.Find(step.Entry.Id) is null;
-            if (startsRun && _fleet.Author is null && await WhyNotStartedAsync(step.Entry) is { } why) return new(StepState.Waiting, why);
-            if (await _steps.RunAsync(step) is { State: not StepState.Done } stopped)
-                return stopped.MayClash && plan is not null ? await MakeWayAsync(step, stopped, plan) : stopped;
-        }
-
-        return StepResult.Done;
+        async Task<string?> WhyWaitingAsync(FollowStep step) =>
+            _fleet.Head.Generation != head.Generation ? "the fleet is deleted"
+            : _fleet.Author is not null ? null
+            : !_fleet.IsFollowedHere || (head != _fleet.Head && Target() != begun) ? "a newer edition has arrived"
+            : step.Kind == FollowStepKind.Write && step.Entry.Is(EntryMarks.Run) && _fleet.Holdings.Find(step.Entry.Id) is null
+                ? await WhyNotStartedAsync(step.Entry, edition)
+            : null;
     }
 
-    // An edition has no earlier states, so a later deletion or change may be what has freed a name at the author.
-    private async Task<StepResult> MakeWayAsync(FollowStep refused, StepResult refusal, FollowPlan plan)
-    {
-        var (collection, hasMoved, advice) = (refused.Entry.Collection, false, "");
-        foreach (var step in plan.Steps.SkipWhile(one => one != refused).Skip(1))
-        {
-            var isSibling = step.Entry.Collection == collection;
-            if (step.Kind == FollowStepKind.Delete)
-            {
-                hasMoved |= await WriteEarlierAsync(step.Entry, refused, plan);
-                if (WhyNotDeletedEarly(step.Entry, plan) is { } reason)
-                {
-                    if (isSibling) advice = $". {reason}. Use another name until this site is ready";
-                    continue;
-                }
-
-                // No profile need name every reference that the service follows.
-                Drift.SuspectAll();
-            }
-            else if (!isSibling || step.Kind != FollowStepKind.Write || _fleet.Holdings.Find(step.Entry.Id) is not { Exists: true })
-            {
-                continue;
-            }
-
-            hasMoved |= (await _steps.RunAsync(step)).State != StepState.Failed;
-        }
-
-        return hasMoved ? refusal with { State = StepState.Waiting } : refusal with { Detail = refusal.Detail + advice };
-    }
-
-    // No write passes a run that it waits for, or goes before a resource that it refers to.
-    private async Task<bool> WriteEarlierAsync(Entry deleted, FollowStep refused, FollowPlan plan)
-    {
-        var earlier = plan.OvertakenBy(deleted, _fleet.Holdings.All).Select(static entry => entry.Id).ToHashSet();
-        var writes = plan.Steps.SkipWhile(one => one != refused).Skip(1).TakeWhile(static one => one.Kind != FollowStepKind.AwaitRun)
-            .Where(static one => one.Kind == FollowStepKind.Write);
-        var (lacking, hasMoved) = (new HashSet<long>(), false);
-        foreach (var write in writes.Prepend(refused))
-        {
-            if (_fleet.Holdings.Find(write.Entry.Id) is null) lacking.Add(Entry.NameOf(write.Entry.Address));
-            else if (write != refused && earlier.Contains(write.Entry.Id) && !write.Entry.Needs.Any(lacking.Contains))
-                hasMoved |= (await _steps.RunAsync(write)).State != StepState.Failed;
-        }
-
-        return hasMoved;
-    }
-
-    private string? WhyNotDeletedEarly(Entry deleted, FollowPlan plan) =>
-        plan.EndangeredBy(deleted, _fleet.Holdings.All) is { } dependent ? $"{dependent.Address} still depends on a deleted resource"
-        : plan.OvertakenBy(deleted, _fleet.Holdings.All).FirstOrDefault() is { } changed
-            ? $"{changed.Address} may lack a change that preceded the deletion of {deleted.Address}"
-        : null;
-
-    private async Task<string?> WhyNotStartedAsync(Entry run)
+    private async Task<string?> WhyNotStartedAsync(Entry run, Edition edition)
     {
         var head = _fleet.Head;
         var isSuperseded = Progress.Edition != head.Stable && head.Newest.IsAfter(Progress.Edition);
@@ -250,7 +263,7 @@ internal sealed class Follower
             return $"{run.Address} is not started, since edition {head.Newest.Number} supersedes it";
 
         if (!run.Is(EntryMarks.Hook)) return null;
-        var before = await ObserveAsync(_fleet.Editions.Find(Progress.Edition.Root) ?? Edition.Empty, EntryMarks.RollsOut, run.Created);
+        var before = await ObserveAsync(edition, EntryMarks.RollsOut, run.Created);
         if (before.State == StepState.Waiting && !_parts.HasPassed(_settlingSince ??= _parts.Time.GetTimestamp(), SettleWaitMs))
             return before.Detail;
         return null;
@@ -279,7 +292,10 @@ internal sealed class Follower
         if (!isNews || progress.State is FollowState.NotHeard or FollowState.Working) return;
 
         var edition = $"edition {progress.Edition.Number} of the fleet {_fleet.Name}";
-        var verb = progress.State == FollowState.Failed ? "has failed to apply" : "differs from";
+        var verb = progress.State != FollowState.Failed ? "differs from"
+            : _fleet.Ending.IsDue ? "has failed to remove"
+            : progress.IsBroken ? "is no longer ready with"
+            : "has failed to apply";
         var advice = Quotes.AreIn(progress.Detail) ? $". 'cheops fleets {_fleet.Name} --site {_parts.Site}' shows the text" : "";
         if (progress.State != FollowState.Ready) _parts.Warn($"this site {verb} {edition}: {progress.Detail}{advice}");
         else if (!progress.Edition.IsNone) _parts.Tell($"this site has {edition}");

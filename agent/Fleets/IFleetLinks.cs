@@ -29,6 +29,12 @@ internal enum FleetCall
 
     /// <summary>How far the called site is, with its service's text.</summary>
     Here,
+
+    /// <summary>The notes of the editions that an admin site lacks.</summary>
+    History,
+
+    /// <summary>A person's command at another admin site, which the author carries out.</summary>
+    Command,
 }
 
 /// <summary>A site with a standing link that is up.</summary>
@@ -57,6 +63,9 @@ internal interface IFleetLinks
 
     /// <summary>Whether a site is known not to offer a service. This site lacks only what its settings give no instance.</summary>
     bool Lacks(string site, string service) => false;
+
+    /// <summary>Whether a site is known to have an agent up to 0.3.0, which knows neither overrides nor settings.</summary>
+    bool IsEarlier(string site) => false;
 
     void Announce(long digest);
 

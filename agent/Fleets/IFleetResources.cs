@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Fleets.State;
 
 namespace Cheops.Agent.Fleets;
@@ -36,7 +37,22 @@ internal readonly record struct StepResult(StepState State, string Detail = "")
 
     /// <summary>Of a refused write: whether the service has responded with 403.</summary>
     public bool IsForbidden { get; init; }
+
+    /// <summary>Of a pass with a refusal: whether another step waits.</summary>
+    public bool GoesOn { get; init; }
+
+    /// <summary>Of a change or a comparison that has read the replica: the fields that are this site's own.</summary>
+    public ImmutableArray<OwnPlace>? Own { get; init; }
+
+    /// <summary>Whether the next attempt may get further without anybody's help.</summary>
+    public bool IsPending => State == StepState.Waiting || GoesOn;
 }
+
+/// <summary>What a read shows of a resource that was rolled out.</summary>
+/// <param name="State">It has failed when it is short of instances, and waits when it cannot be read.</param>
+/// <param name="Instances">How many of them are available; null for a resource that is no workload.</param>
+/// <param name="Detail">What is wrong.</param>
+internal readonly record struct Availability(StepState State, long? Instances = null, string Detail = "");
 
 /// <summary>
 /// This site's services, as fleets use them. No method waits for a roll-out, and none throws for a failure of the service.
@@ -73,6 +89,9 @@ internal interface IFleetResources
 
     /// <summary>Whether a resource is rolled out, or its run has succeeded.</summary>
     Task<StepResult> ObserveAsync(Head head, Holding held);
+
+    /// <summary>Whether a resource that was rolled out still works.</summary>
+    Task<Availability> ReadAvailabilityAsync(Head head, Holding held);
 
     /// <summary>Deletes a resource. It is done when the resource is gone.</summary>
     Task<StepResult> DeleteAsync(Head head, Holding held);

@@ -33,6 +33,12 @@ internal sealed class LostWrites
     /// <summary>Has the next comparison include an edition. The caller has the fleet's turn.</summary>
     public void Remember(ObjectHash root) => Keep(Seen.Add(root), All);
 
+    /// <summary>Forgets a deleted fleet. The caller has the fleet's turn.</summary>
+    public void Clear()
+    {
+        if (!Seen.IsEmpty || !All.IsEmpty) Keep([], []);
+    }
+
     /// <summary>The caller has the fleet's turn.</summary>
     public void Compare(ObjectHash root, Edition newest)
     {
@@ -44,6 +50,14 @@ internal sealed class LostWrites
                 .Select(one => new LostWrite(one.Entry, one.At, one.IsDeletion, _parts.NowUnixMs))
                 .ExceptBy(All.Select(static one => one.Id), static one => one.Id),
         ];
+
+        // A conflict is a resource that can be written again. An override is set again by its command.
+        if (seen.SelectMany(one => one.OverridesLostIn(newest)).Distinct().ToList() is [var key, ..] keys)
+        {
+            _parts.RaiseIncident(
+                $"the fleet {_fleet.Name} lacks a former author's change to the override of {Printable.Line(key.ToString())}"
+                + $"{(keys.Count > 1 ? $" (and {keys.Count - 1} more)" : "")}. Repeat it with 'cheops fleets override {_fleet.Name}'");
+        }
 
         // A further take may go on from an edition that still has what these have deleted.
         var moot = seen.SelectMany(one => one.DeletionsMootIn(newest)).Distinct().TakeLast(Edition.DeletionsMax).ToImmutableArray();
@@ -79,7 +93,7 @@ internal sealed class LostWrites
     public async Task<string> WriteAgainAsync(LostWrite lost, ReadOnlyMemory<byte> content)
     {
         using var turn = await _fleet.TakeTurnAsync();
-        if (_fleet.Author is not { } author) return _fleet.WhyNoAuthor;
+        if (_fleet.Author is not { Head.IsDeleted: false } author) return _fleet.WhyNoAuthor;
         if (author.IsUnsettled) return $"{author.WhyHeld ?? "a write is under way"}. Retry later";
 
         var (resources, head, entry) = (_parts.Resources, author.Head, lost.Entry);

@@ -45,6 +45,9 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
         mesh.Sites.Named(site) is { } known && (known.IsSelf ? known.WithoutInstance.Contains(service) : !known.MayOffer(service));
 
     /// <inheritdoc/>
+    public bool IsEarlier(string site) => mesh.Sites.Named(site) is { EntryVersion: > 0 } known && !known.Has(PeerFeature.Overrides);
+
+    /// <inheritdoc/>
     public void Announce(long digest) => mesh.Announce(digests => digests with { Fleets = digest });
 
     /// <inheritdoc/>

@@ -29,6 +29,7 @@ internal sealed class Reporter
     private readonly Fleet _fleet;
     private readonly SmallFiles _files;
     private readonly Lock _gate = new();
+    private readonly bool _hadFollowed;
     private Batch? _batch;
     private volatile Signed _stored;
     private Signed? _wanted;
@@ -42,6 +43,7 @@ internal sealed class Reporter
 
         // The disk may have gone back, so each start reports again.
         _stored = new Signed(reader.Text(64), Report.Read(ref reader)) with { Key = "" };
+        _hadFollowed = _stored.Report.State != FollowState.NotHeard;
         Chore = new(parts, $"the report on the fleet {fleet.Name}", SendAsync);
     }
 
@@ -64,10 +66,14 @@ internal sealed class Reporter
 
     public void Tick()
     {
-        if (Current() is { } report && (_wanted is null || !report.Says(_wanted)))
+        var report = Current();
+        lock (_gate)
         {
-            (_wanted, _wantedAt) = (report, _parts.Time.GetTimestamp());
-            Chore.Request();
+            if (report is not null && (_wanted is null || !report.Says(_wanted)))
+            {
+                (_wanted, _wantedAt) = (report, _parts.Time.GetTimestamp());
+                Chore.Request();
+            }
         }
 
         Chore.Tick();
@@ -78,7 +84,7 @@ internal sealed class Reporter
     {
         if (_fleet.Author is { } author)
         {
-            var taken = author.Waves.Take(reports);
+            var taken = author.Waves.Reports.Take(reports);
             author.Chore.Request();
             return Receipt.WriteAll(taken);
         }
@@ -96,10 +102,16 @@ internal sealed class Reporter
         var detail = Quotes.Vouched(Quotes.Withheld(progress.Detail));
 
         // A site that waits for its first edition has nothing to say, unless the author may have a report from before a loss of its data.
-        var isQuiet = progress.State == FollowState.NotHeard && !(_fleet.MayHaveForgotten && _fleet.IsFollowedHere);
-        return head.Author == _parts.Site || isQuiet
-            ? null
-            : new(_parts.Trust.Key, new(head.Name, head.Epoch, head.Round, progress.Edition, progress.State, detail));
+        // The author of a deleted fleet waits to hear that the site has nothing of it.
+        var isAwaited = head.IsDeleted ? _fleet.Ending.HasEnded || _hadFollowed : _fleet.MayHaveForgotten && _fleet.IsFollowedHere;
+        if (head.Author == _parts.Site || (progress.State == FollowState.NotHeard && !isAwaited)) return null;
+
+        var isOutside = progress.Edition != head.Newest && !_fleet.Follower.IsInWindow;
+        return new(_parts.Trust.Key, new(head.Name, head.Epoch, head.Round, progress.Edition, progress.State, detail)
+        {
+            Marks = (progress.IsBroken ? ReportMarks.Broken : 0) | (isOutside ? ReportMarks.OutsideWindow : 0),
+            OwnFields = progress.OwnFields,
+        });
     }
 
     private async Task<WorkResult> SendAsync()
@@ -112,7 +124,7 @@ internal sealed class Reporter
         var remembered = _stored.Report.Number;
         var report = current.Report with { Number = Math.Max(remembered + 1, _parts.NowUnixMs) };
         Keep(report);
-        var statement = Statement.Make(StatementKind.Report, report.Write(new EntryWriter()), current.Key, _parts.Trust.Sign);
+        var statement = Statement.Make(StatementKind.Report, report.WriteWhole(new()), current.Key, _parts.Trust.Sign);
         foreach (var way in Ways())
         {
             if (Receipt.Find(await SendAsync(way, [statement]), statement, BatchMax) is not { Former: <= FormerMax and var former })

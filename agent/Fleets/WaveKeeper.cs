@@ -1,45 +1,23 @@
-using System.Collections.Immutable;
 using Cheops.Agent.Fleets.State;
-using Cheops.Agent.Support;
 using Cheops.Proto;
-using Cheops.Proto.Operations;
 using Cheops.Store;
 
 namespace Cheops.Agent.Fleets;
 
-/// <summary>Keeps the reports at an author, and moves the newest edition through its waves.</summary>
-internal sealed class WaveKeeper
+/// <summary>Moves the newest edition through its waves, by the sites' reports.</summary>
+internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files)
 {
-    public const string FileName = "reports";
+    // The sites that were admitted to an edition, and have not begun it in time.
+    private (EditionName Edition, HashSet<string> Sites) _passedOver = (default, []);
 
-    /// <summary>How long the author believes its neighbours that a site is reachable.</summary>
-    private const int AwakeAgeMaxMs = 15_000;
+    // Since when the open wave could pass. A start of the agent begins the soak anew.
+    private volatile Soak? _soak;
 
-    /// <summary>Most neighbours that are asked for that at a time.</summary>
-    private const int AskedAtOnceMax = 16;
+    private sealed record Soak(EditionName Edition, int Wave, long Since, long LengthMs);
 
-    private readonly FleetParts _parts;
-    private readonly Fleet _fleet;
-    private readonly SmallFiles _files;
-    private readonly Lock _gate = new();
-    private volatile ImmutableDictionary<string, Received> _reports = ImmutableDictionary<string, Received>.Empty;
-    private (long Number, long At, HashSet<string> Sites) _awake = (0, 0, []);
+    public ReportBook Reports { get; } = new(parts, fleet, files);
 
-    /// <remarks>A damaged file counts as empty. Sites report again when the author starts during a roll-out.</remarks>
-    public WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files)
-    {
-        (_parts, _fleet, _files) = (parts, fleet, files);
-        var reader = new EntryReader(files.Read(FileName));
-        while (!reader.Failed && !reader.IsWhole)
-        {
-            var (site, received) =
-                (reader.Text(Bounds.SiteNameLengthMax), new Received(reader.Text(64), Report.Read(ref reader), reader.Number()));
-            received = received with { Report = received.Report.WithoutQuotes() };
-            if (!reader.Failed) _reports = _reports.SetItem(site, received);
-        }
-    }
-
-    private sealed record Received(string Key, Report Report, long SinceUnixMs);
+    public Presence Presence { get; } = new(parts);
 
     /// <summary>Whether time alone may move the open wave on.</summary>
     public bool IsWaiting { get; private set; }
@@ -47,126 +25,123 @@ internal sealed class WaveKeeper
     /// <summary>Whether the open wave has neither passed nor a site to wait for.</summary>
     public bool StandsStill { get; private set; }
 
-    /// <summary>Stores the reports that members have signed.</summary>
-    /// <returns>A receipt for each that is meant for this author.</returns>
-    /// <exception cref="IOException">They are not durable.</exception>
-    public List<Receipt> Take(List<Statement> statements)
-    {
-        var (taken, signed) = (new List<Receipt>(), statements.ConvertAll(_parts.Trust.SignerOf));
-        lock (_gate)
-        {
-            var reports = _reports;
-            foreach (var (statement, site) in statements.Zip(signed))
-            {
-                var reader = statement.Open();
-                var report = Report.Read(ref reader).WithoutQuotes();
-                if (site is null || reader.Failed || report.Fleet != _fleet.Name || report.Epoch != _fleet.Head.Epoch) continue;
-                var known = reports.GetValueOrDefault(site) is { } before && before.Key == statement.Signer ? before : null;
-                taken.Add(new(statement.Digest, known?.Report.Number ?? 0));
-                if (known?.Report.Number >= report.Number) continue;
-                var goesOn = (known?.Report.Edition, known?.Report.State) == (report.Edition, report.State);
-                reports = reports.SetItem(site, new(statement.Signer, report, goesOn ? known!.SinceUnixMs : _parts.NowUnixMs));
-            }
-
-            if (reports != _reports) Keep(reports.RemoveRange(reports.Keys.Except(_parts.Trust.Members)));
-        }
-
-        return taken;
-    }
+    /// <summary>What is left of the open wave's soak; null while it does not soak.</summary>
+    public TimeSpan? SoakLeft => _soak is { LengthMs: > 0 } soak ? TimeSpan.FromMilliseconds(soak.LengthMs) - parts.Time.GetElapsedTime(soak.Since) : null;
 
     /// <summary>The matching sites but the author, by their names. One without an instance reports nothing, and is left out.</summary>
-    public List<WaveSite> Sites(Head head) =>
-    [
-        .. from site in _parts.Trust.Members.Order(StringComparer.Ordinal)
-           let labels = _parts.Labels.Of(site)
-           where site != _parts.Site && labels.Include(head.Labels)
-           let judged = Judge(new(site, Head.WaveOf(labels), FollowState.NotHeard), head)
-           where judged.State != FollowState.NotHeard || !_parts.Links.Lacks(site, head.Service)
-           select judged,
-    ];
+    public List<WaveSite> Sites(Head head)
+    {
+        var excludesEarlier = !head.Selector.IsPlain || fleet.Editions.Find(head.Newest.Root)?.ExcludesEarlierAgents == true;
+        return
+        [
+            .. from site in parts.Trust.Members.Order(StringComparer.Ordinal)
+               let labels = parts.Labels.Of(site)
+               where site != parts.Site && (head.IsDeleted ? IsEnding(site, head) : head.Matches(labels))
+               let judged = Judge(new(site, Head.WaveOf(labels), FollowState.NotHeard), head, excludesEarlier)
+               where judged.State != FollowState.NotHeard || !parts.Links.Lacks(site, head.Service)
+               select judged,
+        ];
+    }
 
     /// <summary>Signs the heads that the reports call for.</summary>
     public async Task AdvanceAsync(Author author)
     {
-        while (await NextAsync(author.Head) is ({ } head, { } next))
+        while (await NextAsync(author) is ({ } head, { } next))
         {
-            using var turn = await _fleet.TakeTurnAsync();
-            if (_fleet.Author != author) return;
+            using var turn = await fleet.TakeTurnAsync();
+            if (fleet.Author != author) return;
             if (head != author.Head) continue;
             author.Publish(next);
             if (next.Halt == Halt.Failures)
-                _parts.Warn($"the fleet {head.Name} is halted: too many sites have failed to apply edition {head.Newest.Number}");
-            else if (next.IsStable) _parts.Tell($"edition {head.Newest.Number} of the fleet {head.Name} is stable");
+                parts.Warn($"the fleet {head.Name} is halted: too many sites have failed to apply edition {head.Newest.Number}");
+            else if (next.IsStable) parts.Tell($"edition {head.Newest.Number} of the fleet {head.Name} is stable");
         }
     }
 
-    /// <summary>Responds to <see cref="FleetCall.Awake"/>.</summary>
-    public static ReadOnlyMemory<byte> ServeAwake(FleetParts parts, Fleet fleet, int wave) => Packing.Pack(new EntryWriter().Texts(
-        [.. parts.Links.Neighbours.Where(static one => !one.IsSick).Select(static one => one.Name)
-            .Where(site => fleet.Matches(site) && Head.WaveOf(parts.Labels.Of(site)) == wave)])
-        .Written.Span);
+    // An earlier agent keeps the resources of a deleted fleet, and says nothing more.
+    private bool IsEnding(string site, Head head) => head.End!.Selector.Matches(parts.Labels.Of(site))
+        && Reports.Of(site) is { Report.State: not FollowState.NotHeard } && !parts.Links.IsEarlier(site);
 
-    private async Task<(Head Head, Head? Next)> NextAsync(Head head)
+    private async Task<(Head Head, Head? Next)> NextAsync(Author author)
     {
+        var head = author.Head;
         if (!Rollout.IsJudged(head))
         {
-            (IsWaiting, StandsStill) = (false, false);
+            (IsWaiting, StandsStill, _soak) = (false, false, null);
             return (head, null);
         }
 
         var sites = Sites(head);
         if (Rollout.WithHalt(head, sites) is var halted && halted.Halt != head.Halt) return (head, halted);
+        if (head is { Halt: Halt.None, Settings.AtOnce: > 0 } && await AdmitAsync(head, sites) is { } admitting) return (head, admitting);
 
-        var isWorking = sites.Exists(site => site.Wave == head.Wave && site.State == FollowState.Working);
-        var unheard = Rollout.Unheard(head, sites, _parts.NowUnixMs);
-        var isAwaited = isWorking || (head.Halt == Halt.None && unheard.Count > 0 && (await AwakeAsync(head)).Overlaps(unheard));
-        var passes = !isAwaited && Rollout.MayPass(head, sites);
-        (IsWaiting, StandsStill) = (isAwaited, !isAwaited && !passes);
-        return (head, passes ? Rollout.Pass(head, sites, _parts.NowUnixMs) : null);
+        var wave = sites.FindAll(site => site.Wave == head.Wave);
+        var isAwaited = wave.Exists(static site => site.State == FollowState.Working) || await IsAnyAwaitedAsync(head, wave);
+        var isReady = !isAwaited && Rollout.MayPass(head, sites);
+        var soakMs = isReady && wave.Count > 0 ? head.Settings.SoakMs(head.Wave, () => author.Review.WorkloadsDiffer) : 0;
+
+        // A site that is down cannot say that its workloads have failed. So the wave soaks only while a ready one is up.
+        var isUnseen = soakMs > 0 && await Presence.RefreshAsync(head, wave) is var awake
+            && !wave.Exists(site => site.IsReady && awake.Contains(site.Name));
+        NoteSoak(head, isReady && !isUnseen, soakMs);
+        var passes = _soak is not null && !(SoakLeft > TimeSpan.Zero);
+        (IsWaiting, StandsStill) = (isAwaited || soakMs > 0 || head.Settings.AtOnce > 0, !isAwaited && _soak is null);
+        return (head, passes ? Rollout.Pass(head, sites, parts.NowUnixMs) : null);
     }
 
-    private async Task<HashSet<string>> AwakeAsync(Head head)
-    {
-        if (_awake.Number == head.Number && !_parts.HasPassed(_awake.At, AwakeAgeMaxMs)) return _awake.Sites;
+    private void NoteSoak(Head head, bool soaks, long lengthMs) => _soak = !soaks ? null
+        : _soak is { } soak && (soak.Edition, soak.Wave) == (head.Newest, head.Wave) ? soak with { LengthMs = lengthMs }
+        : new(head.Newest, head.Wave, parts.Time.GetTimestamp(), lengthMs);
 
-        // A site with a sick disk could not even report, so a wave passes without it.
-        var neighbours = _parts.Links.Neighbours;
-        HashSet<string> awake = [.. neighbours.Where(static one => !one.IsSick).Select(static one => one.Name)];
-        var request = new EntryWriter().Text(head.Name).Byte((byte)head.Wave).Written;
-        foreach (var asked in neighbours.Select(static one => one.Name).Order(StringComparer.Ordinal).Chunk(AskedAtOnceMax))
+    // A site that waits for its turn is awaited however long that takes.
+    private async Task<bool> IsAnyAwaitedAsync(Head head, List<WaveSite> wave)
+    {
+        var unheard = head.Settings.AtOnce > 0
+            ? [.. wave.Where(static site => site.MayBegin).Select(static site => site.Name).Except(_passedOver.Sites)]
+            : Rollout.Unheard(head, wave, parts.NowUnixMs);
+        return head.Halt == Halt.None && unheard.Count > 0 && (await Presence.RefreshAsync(head, wave)).Overlaps(unheard);
+    }
+
+    private async Task<Head?> AdmitAsync(Head head, List<WaveSite> sites)
+    {
+        if (_passedOver.Edition != head.Newest) _passedOver = (head.Newest, []);
+        var asking = sites.FindAll(site => site.Wave <= head.Wave && site.MayBegin);
+        if (parts.NowUnixMs - head.OpenedUnixMs >= Rollout.PatienceMs)
+            _passedOver.Sites.UnionWith(asking.Select(static site => site.Name).Where(site => head.Admitted.Contains(Entry.NameOf(site))));
+
+        var awake = await Presence.RefreshAsync(head, sites.Where(site => asking.Exists(one => one.Wave == site.Wave)));
+        return Rollout.Admit(head, sites, site => awake.Contains(site) && !_passedOver.Sites.Contains(site)) is { } admitted
+            ? head with { Admitted = admitted, OpenedUnixMs = parts.NowUnixMs }
+            : null;
+    }
+
+    private WaveSite Judge(WaveSite site, Head head, bool excludesEarlier)
+    {
+        var received = Reports.Of(site.Name);
+        var marks = received?.Report.Marks ?? ReportMarks.None;
+        site = site with
         {
-            if (Sites(head).TrueForAll(site => site.Wave != head.Wave || awake.Contains(site.Name))) break;
-            foreach (var response in await Task.WhenAll(asked.Select(site => _parts.Links.CallAsync(site, FleetCall.Awake, request))))
-                awake.UnionWith(NamesIn(response));
-        }
+            Edition = received?.Report.Edition ?? default,
+            IsBroken = marks.HasFlag(ReportMarks.Broken),
+            Excuse = excludesEarlier && parts.Links.IsEarlier(site.Name) ? Excuse.NeedsUpgrade
+                : head.Settings.IsPinned(site.Name) ? Excuse.Pinned
+                : head.Settings.Window is not null && marks.HasFlag(ReportMarks.OutsideWindow) ? Excuse.OutsideWindow
+                : Excuse.None,
+        };
 
-        return (_awake = (head.Number, _parts.Time.GetTimestamp(), awake)).Sites;
-    }
-
-    private static string[] NamesIn(ReadOnlyMemory<byte>? response) =>
-        new EntryReader(Packing.Unpack(response.GetValueOrDefault().Span, Bounds.MembersMax * (Bounds.SiteNameLengthMax + 8)) ?? default)
-            .Texts(Bounds.MembersMax, Bounds.SiteNameLengthMax);
-
-    private WaveSite Judge(WaveSite site, Head head)
-    {
-        if (_reports.GetValueOrDefault(site.Name) is not var (key, report, since) || _parts.Trust.NameOf(key) != site.Name) return site;
-        if (report.Edition != head.Newest)
+        // Its last report may be from before the labels changed, when it still followed.
+        if (received is not var (_, report, since) || site.Excuse == Excuse.NeedsUpgrade) return site;
+        var detail = Printable.Line(report.Detail);
+        if (report.Edition != head.Newest || head.IsDeleted)
         {
             var kept = $"the site keeps edition {report.Edition.Number} of a former author until the next edition";
-            return report.Edition.IsAfter(head.Newest) ? site with { State = FollowState.Differs, Detail = kept } : site;
+            return report.Edition.IsAfter(head.Newest) && !head.Newest.IsNone ? site with { State = FollowState.Differs, Detail = kept }
+                : site.IsBroken ? site with { Detail = detail }
+                : site;
         }
 
-        var detail = Printable.Line(report.Detail);
-        return report.State == FollowState.Working && _parts.NowUnixMs - since >= Rollout.PatienceMs
+        return report.State == FollowState.Working && parts.NowUnixMs - since >= Rollout.PatienceMs
             ? site with { State = FollowState.Failed, Detail = $"not ready after {Rollout.PatienceMs / 60_000} minutes: {detail}" }
             : site with { State = report.State, Detail = detail };
-    }
-
-    private void Keep(ImmutableDictionary<string, Received> reports)
-    {
-        var writer = new EntryWriter();
-        foreach (var (site, (key, report, since)) in reports) report.Write(writer.Text(site).Text(key)).Number(since);
-        _files.Write(FileName, writer.Written.Span);
-        _reports = reports;
     }
 }

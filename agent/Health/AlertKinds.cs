@@ -159,12 +159,13 @@ internal static class AlertKinds
             "Run 'cheops conflicts', then 'cheops conflicts restore ID' or 'cheops conflicts dismiss ID' for each conflict."),
         new(
             "CheopsFleetStopped", Warning, AtOnce,
-            "A fleet's roll-out is halted, or a failed or stuck release holds its next edition back. Only the fleet's author raises "
-            + "this alert.",
+            "A fleet's roll-out is halted, paused or stands still, or a failed or stuck release holds its next edition back. Only the "
+            + "fleet's author raises this alert.",
             "Run 'cheops fleets NAME' for the reason. Then write a corrected edition, roll back, or run 'cheops fleets proceed NAME'."),
         new(
             "CheopsFleetSitesFailed", Warning, AtOnce,
-            "Sites have failed to follow a fleet. The author counts all sites, and any other site only itself.",
+            "Sites have failed to follow a fleet, or their workloads are no longer available. The author counts all sites, and any other "
+            + "site only itself.",
             "Run 'cheops fleets NAME' for each site's reason."),
         new(
             "CheopsFleetSitesDiffer", Warning, AtOnce,

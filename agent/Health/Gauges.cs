@@ -207,17 +207,18 @@ internal static class Gauges
 
     public static readonly Gauge FleetStopped = new(
         "cheops_fleet_stopped",
-        "At a fleet's author: 1 while its roll-out is halted, or its next edition is held back.",
+        "At a fleet's author: 1 while its roll-out is halted, paused or stands still, or its next edition is held back.",
         static now => from fleet in now.Fleets
-                      where fleet.Author == fleet.Here?.Site
-                      let isStopped = fleet.State is FleetInfo.Halted or FleetInfo.Held
+                      where fleet.Author == fleet.Here?.Site && fleet.State != FleetInfo.Deleted
+                      let isStopped = fleet.State is FleetInfo.Halted or FleetInfo.Held or FleetInfo.Still or FleetInfo.Paused
                       select new Reading(isStopped ? 1 : 0, new MetricLabel(Fleet, fleet.Name)) { Detail = fleet.Reason });
 
     public static readonly Gauge FleetSites = new(
         "cheops_fleet_sites",
         "A fleet's sites by state: ready, working, failed, differs or not-heard. The author counts all matching sites and itself, and "
         + "any other site only itself.",
-        static now => now.Fleets.Where(static fleet => fleet.Here is not null).SelectMany(FleetReadings.OfSites));
+        static now => now.Fleets.Where(static fleet => fleet is { Here: not null, State: not FleetInfo.Deleted })
+            .SelectMany(FleetReadings.OfSites));
 
     public static readonly Gauge Contested = new(
         "cheops_replicants_contested",

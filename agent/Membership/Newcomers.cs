@@ -123,7 +123,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
 
         // The labels go first: the name may have those of a removed site.
         var invitation = state.Invitations.First(one => one.Id == id);
-        if (!invitation.Labels.IsEmpty || !parts.LabelsOf(entry.Site).IsEmpty) parts.Label(entry.Site, invitation.Labels);
+        if (!invitation.Labels.IsEmpty || !parts.LabelsOf(entry.Site).IsEmpty) parts.LabelNewBox(entry.Site, invitation.Labels);
         var counted = state.Invitations.Replace(invitation, invitation with { Users = invitation.Users.Add(Invitation.MarkOf(entry.Key)) });
         var invited = Catalog.Unjudged.With(entry).With([kept.SignInvited(state, entry, invitation)]);
         return (state with { Invitations = counted }).Learn(invited, parts.Mesh.Policy);

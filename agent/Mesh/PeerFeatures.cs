@@ -91,6 +91,9 @@ public enum PeerFeature
 
     /// <summary>Gives up a change that is in doubt, and decides one in the place of a site that is up but stuck.</summary>
     GivingUp,
+
+    /// <summary>Applies a fleet's overrides, keeps to its settings, and completes its deletion.</summary>
+    Overrides,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -119,7 +122,7 @@ public static class PeerFeatures
         PeerFeature.Sealing or PeerFeature.NamesAgain => Proto.Operations.GroupEntry.Sealing,
         PeerFeature.Fleets or PeerFeature.SyncTrees => Proto.Operations.GroupEntry.Sealing,
         PeerFeature.Digests or PeerFeature.Thefts => Proto.Operations.GroupEntry.Digests,
-        PeerFeature.GivingUp => Proto.Operations.GroupEntry.Doubts,
+        PeerFeature.GivingUp or PeerFeature.Overrides => Proto.Operations.GroupEntry.Doubts,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

@@ -92,6 +92,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         {
             Restored = parts.Restored,
             IsReleasedByFleet = key => Fleets!.IsReleased(key),
+            TellFleet = (record, isOfPerson) => Fleets!.NoteOwnFields(record, isOfPerson),
         };
         var keeper = new OwnFieldKeeper(differences);
         var restoreCalls = new RestoreCalls(differences, keeper);

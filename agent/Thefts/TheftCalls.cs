@@ -59,7 +59,7 @@ internal sealed class TheftCalls(TheftParts parts) : AgentServer(Report.Endpoint
             parts.Trust.Distrust.IsStolen(key), [.. parts.Unproven()], [.. settings.OfType<string>()], [.. resources],
             shared.Count > ResourcesMax)
         {
-            Fleets = [.. parts.Fleets()?.Site.All.Where(static fleet => fleet.IsStolen).Select(static fleet => fleet.Name) ?? []],
+            Fleets = [.. parts.Fleets()?.Site.Living.Where(static fleet => fleet.IsStolen).Select(static fleet => fleet.Name) ?? []],
         };
     }
 

@@ -104,7 +104,7 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
 
     private IEnumerable<Fleet> FleetsToTake(TheftPlan? plan) => plan is null || !parts.Trust.IsAdmin(parts.Site)
         ? []
-        : parts.Fleets()?.Site.All.Where(fleet => plan.IsDistrusted(fleet.Head.Statement!.Signer)) ?? [];
+        : parts.Fleets()?.Site.Living.Where(fleet => plan.IsDistrusted(fleet.Head.Statement!.Signer)) ?? [];
 
     // Returns what has failed.
     private async Task<List<string>> FinishAsync(TheftResponse response, TheftPlan? plan, TheftSurvey survey)

@@ -23,10 +23,10 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
     ];
 
     // An admin has every fleet. A thief may also have labelled a box to get one. A site keeps the resources when it loses its labels.
-    private IEnumerable<Fleet> KnownFleets => plan is null ? [] : parts.Fleets()?.Site.All.Where(fleet =>
+    private IEnumerable<Fleet> KnownFleets => plan is null ? [] : parts.Fleets()?.Site.Living.Where(fleet =>
         parts.Mesh.Policy.Honours(stolen, isProven: true) || fleet.Matches(stolen)
         || (parts.Labels.MayHaveChanged(stolen) && parts.Labels.Of(stolen).IsEmpty)
-        || plan.Unlinked.Any(one => fleet.Matches(one.Site)) || plan.SuspendedLabels.Any(one => one.Include(fleet.Head.Labels))) ?? [];
+        || plan.Unlinked.Any(one => fleet.Matches(one.Site)) || plan.SuspendedLabels.Any(fleet.Head.Matches)) ?? [];
 
     /// <summary>The steps, each without its last full stop.</summary>
     /// <param name="taken">The fleets that this site takes.</param>
@@ -65,7 +65,7 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
     {
         var known = KnownFleets.Select(static one => one.Name).ToArray();
         if (known.Length > 0) yield return $"{stolen} could read these fleets: {string.Join(", ", known)}";
-        var others = parts.Fleets()?.Site.All.Select(static one => one.Name).Except(known).ToArray();
+        var others = parts.Fleets()?.Site.Living.Select(static one => one.Name).Except(known).ToArray();
         if (others is [_, ..] && parts.Labels.MayHaveChanged(stolen))
             yield return $"{stolen} may have had other labels. With those it may have read: {string.Join(", ", others)}";
     }

@@ -16,6 +16,7 @@ internal sealed class FleetInfo : ApiBody
 {
     public const string IsStable = "stable", Writing = "writing", Rolling = "rolling out";
     public const string Halted = "halted", Held = "held", Still = "standing still", Unknown = "unknown";
+    public const string Paused = "paused", Scheduled = "awaiting window", Deleting = "deleting", Deleted = "deleted";
 
     [JsonRequired]
     public string Name { get; set; } = "";
@@ -33,12 +34,13 @@ internal sealed class FleetInfo : ApiBody
     public long Stable { get; set; }
 
     /// <summary>
-    /// <c>stable</c>, <c>writing</c>, <c>rolling out</c>, <c>halted</c>, <c>held</c>, <c>standing still</c> or <c>unknown</c>.
+    /// <c>stable</c>, <c>writing</c>, <c>rolling out</c>, <c>halted</c>, <c>held</c>, <c>paused</c>, <c>awaiting window</c>,
+    /// <c>standing still</c>, <c>deleting</c>, <c>deleted</c> or <c>unknown</c>.
     /// </summary>
     [JsonRequired]
     public string State { get; set; } = "";
 
-    /// <summary>Why the roll-out does not continue, and what to do. Empty while it continues.</summary>
+    /// <summary>Why the roll-out does not continue, and what to do. While it continues, empty unless later writes wait.</summary>
     public string Reason { get; set; } = "";
 
     /// <summary>The number of the fleet's conflicts at this site.</summary>
@@ -52,6 +54,63 @@ internal sealed class FleetInfo : ApiBody
 
     /// <summary>Up to 20 sites that are not ready, worst first. Only the author knows them.</summary>
     public FleetSiteInfo[]? Sites { get; set; }
+
+    /// <summary>The number of matching sites, with the author if it matches. Only the author knows it.</summary>
+    public long? SiteCount { get; set; }
+
+    /// <summary>What is left of the open wave's soak, while it soaks.</summary>
+    public long? SoakSeconds { get; set; }
+
+    public FleetSettingsInfo? Settings { get; set; }
+
+    /// <summary>The number of overrides in the newest edition.</summary>
+    public long Overrides { get; set; }
+
+    /// <summary>The sync hooks that the newest edition keeps after their deletion.</summary>
+    public string[] Hooks { get; set; } = [];
+
+    /// <summary>The newest edition, the stable one, and those that sites have. Only the author knows them.</summary>
+    public EditionInfo[]? Editions { get; set; }
+}
+
+/// <summary>A fleet's settings, as <c>cheops fleets set</c> takes them.</summary>
+internal sealed class FleetSettingsInfo
+{
+    public string Soak { get; set; } = "";
+
+    public string AtOnce { get; set; } = "";
+
+    public string Window { get; set; } = "";
+
+    public bool Paused { get; set; }
+}
+
+/// <summary>An edition, and the sites that have reported it last.</summary>
+internal sealed class EditionInfo
+{
+    /// <summary>0 stands for the sites without an edition.</summary>
+    public long Edition { get; set; }
+
+    /// <summary><c>newest</c>, <c>stable</c>, <c>was stable</c>, <c>replaced</c>, <c>earlier</c> or <c>none</c>.</summary>
+    public string State { get; set; } = "";
+
+    public DateTimeOffset? Time { get; set; }
+
+    /// <summary>Who has written it. Only administrators get it.</summary>
+    public string Users { get; set; } = "";
+
+    /// <summary>The charts that were changed last, with their versions.</summary>
+    public string Charts { get; set; } = "";
+
+    public long Changes { get; set; }
+
+    public long Sites { get; set; }
+
+    /// <summary>How many of the sites are down.</summary>
+    public long Down { get; set; }
+
+    /// <summary>The first five of the sites.</summary>
+    public string[] Names { get; set; } = [];
 }
 
 /// <summary>The sites of one wave, counted by their reports on the newest edition.</summary>
@@ -73,17 +132,28 @@ internal sealed class WaveInfo
     public long Differs { get; set; }
 
     public long NotHeard { get; set; }
+
+    /// <summary>How many of those not heard are down. The others wait.</summary>
+    public long Down { get; set; }
 }
 
 /// <summary>How far one site is with a fleet.</summary>
 internal sealed class FleetSiteInfo
 {
+    public const string Pinned = "pin", OutsideWindow = "window";
+
     public string Site { get; set; } = "";
 
     public string State { get; set; } = "";
 
-    /// <summary>Only for this site: the edition that it began last.</summary>
+    /// <summary>The edition that it began last; 0 for none.</summary>
     public long? Edition { get; set; }
+
+    /// <summary>Whether neither the author nor its neighbours hear the site.</summary>
+    public bool? Down { get; set; }
+
+    /// <summary>What keeps it from the newest edition: <c>wave</c>, <c>turn</c>, <c>window</c> or <c>pin</c>.</summary>
+    public string? Waits { get; set; }
 
     /// <summary>The reason for the state. Only administrators get it.</summary>
     public string Detail { get; set; } = "";

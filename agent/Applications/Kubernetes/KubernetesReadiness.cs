@@ -24,6 +24,30 @@ internal static class KubernetesReadiness
             : null;
     }
 
+    /// <inheritdoc cref="IStatusRules.AvailabilityOf"/>
+    /// <remarks>A restart or a drain takes one pod at a time. A Deployment may say that it is available without any pod.</remarks>
+    public static (long Instances, string? Shortfall)? AvailabilityOf(JsonObject resource)
+    {
+        var (kind, status) = (JsonTree.TextOf(resource["kind"]), StatusOf(resource) ?? []);
+        if (kind is "Deployment" or "StatefulSet" or "DaemonSet" or "ReplicaSet" or "ReplicationController")
+        {
+            var (count, wanted) = (CountsOf(kind)[^1], WantedOf(resource) ?? 1);
+            var available = Number(status, count) ?? 0;
+            var isShort = available < wanted
+                && (available == 0 || (kind == "Deployment" ? IsFalse(status, "Available") : available < wanted - 1));
+            return (available, isShort ? $"it has {count} {available} of {wanted}" : null);
+        }
+
+        // Any other kind is a workload by its pods, or by what its controller says of it.
+        var isDown = kind == "Pod" ? LagOfOther(kind, status) is not null : IsFalse(status, "Ready") || IsFalse(status, "Available");
+        var isWorkload = isDown || kind == "Pod" || JsonTree.At(resource, ["spec", "template", "spec", "containers"]) is not null
+            || KubernetesConditions.Holds(status, "Ready") || KubernetesConditions.Holds(status, "Available");
+        return !isWorkload ? null : isDown ? (0, KubernetesConditions.QuotedFaultIn(status) ?? "it is not ready") : (1, null);
+    }
+
+    private static bool IsFalse(JsonObject status, string type) =>
+        (status["conditions"] as JsonArray ?? []).OfType<JsonObject>().Any(one => Text(one, "type") == type && Text(one, "status") == "False");
+
     private static string? LackOfPods(string kind, JsonObject resource, JsonObject status)
     {
         var strategy = SpecOf(resource)?["updateStrategy"] as JsonObject;

@@ -31,7 +31,23 @@ internal sealed class KubernetesResources(IResourceRules others) : IResourceRule
     public string? AdviseOnConflict(string itemPath) => HelmReleases.AdviseOnConflict(itemPath);
 
     /// <inheritdoc/>
-    public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => HelmReleases.RoleOf(itemPath, resource);
+    public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => HelmReleases.RoleOf(itemPath, resource) with
+    {
+        SyncHook = SyncHooks.NameOf(resource),
+    };
+
+    /// <inheritdoc/>
+    public string? ReleaseOfRecord(string itemPath) => HelmReleases.ReleaseAt(itemPath);
+
+    /// <inheritdoc/>
+    public string ChartOf(string itemPath, JsonObject resource) => HelmCharts.Of(itemPath, resource);
+
+    /// <inheritdoc/>
+    public bool RemoveToolState(JsonObject resource) => SyncHooks.RemoveFinalizer(resource);
+
+    /// <inheritdoc/>
+    public (string Encoded, string Text)? Base64MembersOf(string itemPath) =>
+        itemPath.Split('/') is [.., "api", "v1", "namespaces", _, "secrets", _] ? ("data", "stringData") : null;
 
     /// <inheritdoc/>
     public bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica) => ManagedFields.HasWritersOf(copy, replica);

@@ -43,6 +43,9 @@ internal sealed class KubernetesStatus : IStatusRules
     public (string Why, bool HasFailed)? LagOf(JsonObject resource) => KubernetesReadiness.LagOf(resource);
 
     /// <inheritdoc/>
+    public (long Instances, string? Shortfall)? AvailabilityOf(JsonObject resource) => KubernetesReadiness.AvailabilityOf(resource);
+
+    /// <inheritdoc/>
     public bool ShowsWarnings(ReadOnlySpan<byte> userAgent) => userAgent.StartsWith("kubectl"u8) || userAgent.StartsWith("Helm/"u8);
 
     /// <inheritdoc/>

@@ -63,7 +63,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
     /// <param name="target">What, and how.</param>
     /// <param name="timeMaxMs">How long the answer may take, in milliseconds.</param>
     /// <exception cref="ApiUnreachableException">There was no answer within that time, or none in HTTP.</exception>
-    /// <param name="body">What is sent with it, in ASCII.</param>
+    /// <param name="body">What is sent with it.</param>
     public Task<ApiReply> PostAsync(string target, int timeMaxMs = Bounds.ApiTimeMaxMs, string body = "") =>
         SendAsync("POST", target, timeMaxMs + Bounds.LinkAllowanceMaxMs, body);
 
@@ -79,8 +79,9 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
 
             // By its address: whatever name it is known by here, the agent must see that it is meant.
             var request = $"{method} {target} HTTP/1.1\r\nHost: {AddressOf((IPEndPoint)socket.RemoteEndPoint!)}\r\n"
-                + $"User-Agent: cheops\r\n{(body.Length > 0 ? $"Content-Length: {body.Length}\r\n" : "")}Connection: close\r\n\r\n{body}";
-            await stream.WriteAsync(Encoding.ASCII.GetBytes(request), limit.Token);
+                + $"User-Agent: cheops\r\n{(body.Length > 0 ? $"Content-Length: {Encoding.UTF8.GetByteCount(body)}\r\n" : "")}"
+                + $"Connection: close\r\n\r\n{body}";
+            await stream.WriteAsync(Encoding.UTF8.GetBytes(request), limit.Token);
             return Read(await ReadToEndAsync(stream, limit.Token));
         }
         catch (OperationCanceledException e)

@@ -72,13 +72,17 @@ interface Conflicts { conflicts: Conflict[]; more: boolean }
 
 interface AtRisks { resources: AtRisk[]; more: boolean }
 
-interface Wave { wave: string; state: string; sites: number; ready: number; working: number; failed: number; differs: number; notHeard: number }
+interface Wave {
+  wave: string; state: string; sites: number; ready: number; working: number; failed: number; differs: number; notHeard: number; down: number;
+}
 
-interface FleetSite { site: string; state: string; detail: string }
+interface Edition { edition: number; state: string; time?: string; users: string; charts: string; sites: number; down: number; names: string[] }
+
+interface FleetSite { site: string; state: string; detail: string; edition?: number; down?: boolean; waits?: string }
 
 interface Fleet {
   name: string; service: string; labels: string; author: string; edition: number; state: string; reason: string;
-  here?: FleetSite; waves?: Wave[]; sites?: FleetSite[];
+  here?: FleetSite; waves?: Wave[]; sites?: FleetSite[]; editions?: Edition[];
 }
 
 interface Fleets { fleets: Fleet[] }

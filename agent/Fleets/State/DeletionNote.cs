@@ -26,7 +26,10 @@ internal sealed record DeletionNote(long Place, long AtUnixMs, string Marks)
         writer.Small(notes.Length), static (to, note) => to.Number(note.Place).Number(note.AtUnixMs).Text(note.Marks));
 
     /// <summary>Reads a list; none if it is missing or malformed.</summary>
-    public static ImmutableArray<DeletionNote> ReadAll(EntryReader reader)
+    public static ImmutableArray<DeletionNote> ReadAll(EntryReader reader) => ReadAll(ref reader);
+
+    /// <inheritdoc cref="ReadAll(EntryReader)"/>
+    public static ImmutableArray<DeletionNote> ReadAll(ref EntryReader reader)
     {
         var notes = new DeletionNote[reader.Count(NotesMax)];
         for (var at = 0; at < notes.Length; at++) notes[at] = new(reader.Number(), reader.Number(), reader.Text(MarksLengthMax));

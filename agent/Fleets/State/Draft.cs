@@ -9,7 +9,7 @@ internal sealed record ReleaseHold(Entry Record, ReleaseState State);
 /// <remarks>
 /// A hook belongs to the release that is pending when it is written, and to that revision. A hook that Helm deletes meanwhile stays in the
 /// draft. Followers delete it at the same place. At an edition, Jobs and deleted hooks of earlier revisions count as deleted. So do those
-/// of a release that is uninstalled.
+/// of a release that is uninstalled. A sync hook that has succeeded stays in the same way, until a later one of its name has succeeded.
 /// </remarks>
 internal sealed class Draft
 {
@@ -17,6 +17,7 @@ internal sealed class Draft
     private readonly Dictionary<string, long> _ids = new(StringComparer.Ordinal);
     private readonly List<Deletion> _deletions;
     private readonly List<WritePlace> _ancestry;
+    private readonly Dictionary<OverrideKey, Override> _overrides;
 
     // Not read from the records: Helm may prune a failed one before it writes the next.
     private readonly List<ReleaseHold> _holds = [];
@@ -24,6 +25,7 @@ internal sealed class Draft
     public Draft(Edition newest)
     {
         (_deletions, _ancestry) = ([.. newest.Deletions], [.. newest.Ancestry]);
+        _overrides = newest.Overrides.ToDictionary(static one => one.Key);
         foreach (var entry in newest.Entries) Put(entry);
     }
 
@@ -33,6 +35,13 @@ internal sealed class Draft
     public int Count => _entries.Count;
 
     public IReadOnlyList<ReleaseHold> Holds => _holds;
+
+    public IReadOnlyDictionary<OverrideKey, Override> Overrides => _overrides;
+
+    /// <summary>Whether a release is being uninstalled, and none installed. A hook that is written now is the uninstall's.</summary>
+    public bool IsUninstalling => _holds.Exists(static hold => hold.State == ReleaseState.Uninstalling) && !IsInstalling;
+
+    private bool IsInstalling => _holds.Exists(static hold => hold.State == ReleaseState.Pending);
 
     /// <summary>The entry that the last change has created; null if that change has created none.</summary>
     public Entry? JustCreated => _entries.Values.FirstOrDefault(one => one.Created == Place && !one.Is(EntryMarks.Brought));
@@ -61,16 +70,30 @@ internal sealed class Draft
         return [.. dependents.OrderByDescending(static one => one.Created)];
     }
 
-    public Edition ToEdition() => new([.. _entries.Values.OrderBy(static entry => entry.Created)], [.. _deletions], [.. _ancestry]);
+    public Edition ToEdition() => new([.. _entries.Values.OrderBy(static entry => entry.Created)], [.. _deletions], [.. _ancestry])
+    {
+        Overrides = Override.Sorted(_overrides.Values),
+    };
+
+    /// <summary>Whether setting an override, or removing one without a value, would make a difference.</summary>
+    public bool IsChangedBy(Override change) =>
+        change.Value.Length == 0 ? _overrides.ContainsKey(change.Key) : !change.Says(_overrides.GetValueOrDefault(change.Key));
 
     /// <summary>Whether a change would make a difference. One that does not is never recorded, and begins no edition.</summary>
-    public bool IsChangedBy(DraftChange change)
+    public bool IsChangedBy(DraftChange change) => change.Kind switch
     {
-        var (entry, known) = (change.Entry, Find(change.Entry.Address));
-        if (change.Kind == DraftChangeKind.Delete) return known is not null || Within(entry.Address).Count > 0;
-        if (known is null) return change.Kind != DraftChangeKind.End;
-        if (change.Kind == DraftChangeKind.End) return known.Ended == 0;
+        DraftChangeKind.Overrides => change.Overrides.Any(IsChangedBy),
+        DraftChangeKind.Drop => _entries.ContainsKey(change.Entry.Id),
+        DraftChangeKind.Delete => Find(change.Entry.Address) is not null || Within(change.Entry.Address).Count > 0,
+        DraftChangeKind.End => Find(change.Entry.Address) is { Ended: 0 },
+        _ => Find(change.Entry.Address) is not { } known || IsChangedByWrite(change, known),
+    };
+
+    private bool IsChangedByWrite(DraftChange change, Entry known)
+    {
+        var entry = change.Entry;
         if (entry.Is(EntryMarks.Brought)) return false;
+        if (known.IsSyncHook) return change.Kind == DraftChangeKind.Create || known.Content != entry.Content;
         if (entry.Is(EntryMarks.Hook) && (change.Kind == DraftChangeKind.Create || HoldOfHook(entry)?.Record.Revision != known.Revision))
             return HoldOfHook(entry) is not null || known.Content != entry.Content;
 
@@ -83,14 +106,50 @@ internal sealed class Draft
     {
         var known = Find(change.Entry.Address);
         if (change.Kind == DraftChangeKind.Delete) Delete(change.Entry.Address, change.At);
+        else if (change.Kind == DraftChangeKind.Overrides) SetOverrides(change);
+        else if (change.Kind == DraftChangeKind.Drop) Drop(change);
         else if (change.Kind != DraftChangeKind.End) Write(change, known);
-        else if (known is not null) Put(known with { Ended = change.At.Place });
+        else if (known is not null) End(known, change);
 
         _ancestry.RemoveAll(one => one.Start == change.At.Start);
         _ancestry.Add(change.At);
         _ancestry.RemoveRange(0, Math.Max(0, _ancestry.Count - Edition.AncestryMax));
         _deletions.RemoveRange(0, Math.Max(0, _deletions.Count - Edition.DeletionsMax));
     }
+
+    private void SetOverrides(DraftChange change)
+    {
+        foreach (var one in change.Overrides)
+        {
+            if (one.Value.Length == 0) _overrides.Remove(one.Key);
+            else _overrides[one.Key] = one with { At = change.At };
+        }
+    }
+
+    private void Drop(DraftChange change)
+    {
+        if (_entries.TryGetValue(change.Entry.Id, out var hook)) Forget(hook, change.At);
+    }
+
+    private void End(Entry run, DraftChange change)
+    {
+        var isKept = run.IsSyncHook && change.Release == ReleaseState.Deployed;
+        Put(run with { Ended = change.At.Place, Revision = isKept ? 1 : run.Revision });
+        if (!isKept) return;
+
+        // Of hooks that run side by side, the newest may end first.
+        var namesakes = _entries.Values.Where(one => one.Release == run.Release).OrderBy(static one => one.Created).ToList();
+        foreach (var earlier in namesakes[..namesakes.FindLastIndex(static one => one.Revision == 1)].Where(static one => one.Ended != 0))
+            Forget(earlier, change.At);
+    }
+
+    // A hook of Helm that no release is pending for comes from a tool that renders charts itself, as Argo CD does.
+    private Entry AsHook(Entry entry, Entry? known) =>
+        known is { IsSyncHook: true } ? entry with { Marks = entry.Marks | EntryMarks.Hook, Release = known.Release, Revision = known.Revision }
+        : entry.Is(EntryMarks.Hook) && HoldOfHook(entry)?.Record is { } record
+            ? entry with { Release = record.Release, Revision = record.Revision }
+        : entry.IsSyncHook && known is null && !IsInstalling ? entry with { Marks = entry.Marks | EntryMarks.Hook }
+        : entry with { Marks = entry.Marks & ~EntryMarks.Hook, Release = entry.IsSyncHook ? "" : entry.Release };
 
     private void Write(DraftChange change, Entry? known)
     {
@@ -103,12 +162,7 @@ internal sealed class Draft
             known = null;
         }
 
-        if (entry.Is(EntryMarks.Hook))
-        {
-            entry = HoldOfHook(entry)?.Record is { } record
-                ? entry with { Release = record.Release, Revision = record.Revision }
-                : entry with { Marks = entry.Marks & ~EntryMarks.Hook };
-        }
+        entry = AsHook(entry, known);
 
         // A follower is to show a revision only when it has the rest.
         var created = known is null || entry.Is(EntryMarks.Record) ? place : known.Created;
@@ -147,7 +201,7 @@ internal sealed class Draft
         var isOfPending = entry.Is(EntryMarks.Hook) && _holds.Exists(
             hold => hold.State == ReleaseState.Pending && (hold.Record.Release, hold.Record.Revision) == (entry.Release, entry.Revision));
         _ids.Remove(entry.Address);
-        if (isOfPending) _entries[entry.Id] = entry with { Removed = at.Place };
+        if (isOfPending || entry is { IsSyncHook: true, Revision: 1 }) _entries[entry.Id] = entry with { Removed = at.Place };
         else Forget(entry, at);
     }
 

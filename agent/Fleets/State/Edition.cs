@@ -26,6 +26,15 @@ internal sealed record Edition(ImmutableArray<Entry> Entries, ImmutableArray<Del
 
     public static Edition Empty { get; } = new([], [], []);
 
+    /// <summary>In the order of <see cref="Override.Sorted"/>.</summary>
+    public ImmutableArray<Override> Overrides { get; init; } = [];
+
+    /// <summary>Whether it was signed under <see cref="FleetSettings.GatesSites"/>.</summary>
+    public bool IsGated { get; init; }
+
+    /// <summary>Whether agents up to 0.3.0 cannot read it, and so apply nothing of it.</summary>
+    public bool ExcludesEarlierAgents => IsGated || !Overrides.IsEmpty;
+
     /// <summary>Whether an edition of this one deletes so much of another that a person must agree.</summary>
     /// <remarks>Each upgrade of a release deletes hooks and old records, and a name that is created again is no loss.</remarks>
     public bool DeletesMostOf(Edition stable)
@@ -57,6 +66,16 @@ internal sealed record Edition(ImmutableArray<Entry> Entries, ImmutableArray<Del
     {
         var (isLost, ids) = (later.Lacks(), later.Entries.Select(static one => one.Id).ToHashSet());
         return Deletions.Where(one => isLost(one.At) && !ids.Contains(one.Id));
+    }
+
+    /// <summary>The overrides that this edition has set or removed, and a later one does not build on.</summary>
+    public IEnumerable<OverrideKey> OverridesLostIn(Edition later)
+    {
+        var (isLost, isUnknownHere) = (later.Lacks(), Lacks());
+        var (own, theirs) = (Overrides.ToDictionary(static one => one.Key), later.Overrides.ToDictionary(static one => one.Key));
+        var set = Overrides.Where(one => isLost(one.At) && !one.Says(theirs.GetValueOrDefault(one.Key)));
+        var removed = later.Overrides.Where(one => !own.ContainsKey(one.Key) && !isUnknownHere(one.At));
+        return Ancestry.Any(isLost.Invoke) ? set.Concat(removed).Select(static one => one.Key) : [];
     }
 
     private Predicate<WritePlace> Lacks()

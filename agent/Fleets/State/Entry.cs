@@ -23,7 +23,7 @@ internal enum EntryMarks : byte
     /// <summary>Its service rolls it out after it has accepted it.</summary>
     RollsOut = 8,
 
-    /// <summary>A release has made it for one of its revisions.</summary>
+    /// <summary>A release has made it for one of its revisions, or a deployment tool for one sync.</summary>
     Hook = 16,
 
     /// <summary>It is a release's own record of a revision.</summary>
@@ -31,6 +31,9 @@ internal enum EntryMarks : byte
 
     /// <summary>Its service may delete with it whatever depends on it.</summary>
     Cascades = 64,
+
+    /// <summary>Its content has one site's overrides. No edition has this mark.</summary>
+    Overridden = 128,
 }
 
 /// <summary>One resource of an edition. Its numbers are places in the author's order of writes.</summary>
@@ -41,6 +44,11 @@ internal sealed record Entry(string Address, ObjectHash Content, EntryMarks Mark
 {
     public const int ContainersMax = 8;
     public const int NeedsMax = 256;
+
+    /// <summary>
+    /// What the <see cref="Release"/> of a sync hook begins with. Each name of a hook is a release of its own, so that earlier agents run it.
+    /// </summary>
+    public const string SyncPrefix = "sync:";
 
     /// <summary>New at each create.</summary>
     public long Id { get; init; }
@@ -61,7 +69,10 @@ internal sealed record Entry(string Address, ObjectHash Content, EntryMarks Mark
     /// <summary>The release of a hook or a record; else empty.</summary>
     public string Release { get; init; } = "";
 
+    /// <summary>The revision of that release. For a sync hook: 1 once it has succeeded at the author.</summary>
     public int Revision { get; init; }
+
+    public bool IsSyncHook => Release.StartsWith(SyncPrefix, StringComparison.Ordinal);
 
     /// <summary>The <see cref="NameOf"/> each container that it is in.</summary>
     public ImmutableArray<long> Containers { get; init; } = [];

@@ -110,7 +110,7 @@ internal sealed class FollowPlan
         if (held is { State: HoldingState.Passed } && entry.Removed != 0) yield break;
 
         if (held is null) yield return new(entry.Created, new(FollowStepKind.Write, entry));
-        else if (held.IsStale || held.Entry.Content != entry.Content || held.Entry.Marks != entry.Marks)
+        else if (held.IsStale || held.Entry.Content != entry.Content || held.Entry.Marks != entry.Marks || !held.IsAt(entry))
             yield return new(entry.Changed, new(FollowStepKind.Write, entry));
 
         // A hook that a release deletes has finished.

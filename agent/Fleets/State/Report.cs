@@ -16,6 +16,19 @@ internal enum FollowState : byte
     Failed,
 }
 
+/// <summary>What a report says beside its state. Agents send each other the numbers.</summary>
+[Flags]
+internal enum ReportMarks : byte
+{
+    None = 0,
+
+    /// <summary>Its failure counts whichever edition is the newest, as that of a workload which was available and is not now.</summary>
+    Broken = 1,
+
+    /// <summary>The site lacks the newest edition, and its window is closed.</summary>
+    OutsideWindow = 2,
+}
+
 /// <summary>What a site tells an author of the edition that it has begun last.</summary>
 /// <remarks>Neighbours pass it on, and can read it. So its detail has no text of a service.</remarks>
 internal sealed record Report(string Fleet, Epoch Epoch, long Round, EditionName Edition, FollowState State, string Detail)
@@ -25,6 +38,24 @@ internal sealed record Report(string Fleet, Epoch Epoch, long Round, EditionName
     /// <summary>Grows with each report of a key.</summary>
     public long Number { get; init; }
 
+    public ReportMarks Marks { get; init; }
+
+    /// <summary>The fields that are the site's own, for people; empty for none. They are lost with its box.</summary>
+    public string OwnFields { get; init; } = "";
+
+    /// <summary>Writes it as the body of a statement.</summary>
+    public EntryWriter WriteWhole(EntryWriter writer) =>
+        Marks == ReportMarks.None && OwnFields.Length == 0 ? Write(writer) : Write(writer).Byte((byte)Marks).Text(OwnFields);
+
+    /// <summary>Reads the body of a statement; null when it is malformed.</summary>
+    public static Report? ReadWhole(EntryReader reader)
+    {
+        var report = Read(ref reader);
+        if (!reader.IsWhole) report = report with { Marks = (ReportMarks)reader.Byte(), OwnFields = reader.Text(4 * DetailLengthMax) };
+        return reader.Failed ? null : report;
+    }
+
+    /// <summary>Writes the members that every release has.</summary>
     public EntryWriter Write(EntryWriter writer) =>
         Edition.Write(Epoch.Write(writer.Text(Fleet)).Number(Round)).Byte((byte)State).Text(Detail).Number(Number);
 

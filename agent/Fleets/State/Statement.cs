@@ -15,6 +15,8 @@ internal sealed class Statement
 {
     public const int SizeMax = 8 * 1024;
 
+    public const int BodySizeMax = SizeMax - BodyOffset - SignatureSize;
+
     // Nothing else that an authority signs begins with this byte.
     private const byte Mark = 0xFE;
     private const int KeySize = 32, SignatureSize = 64, BodyOffset = 2 + KeySize;

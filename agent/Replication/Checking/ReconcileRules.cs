@@ -34,6 +34,9 @@ internal enum ReconcileStep
 
     /// <summary>Have the share of a verified replica executed again. That waits for other sites.</summary>
     RestoreShare,
+
+    /// <summary>Find out whether a fleet's workload is still available.</summary>
+    WatchWorkload,
 }
 
 /// <summary>When a step runs.</summary>
@@ -87,6 +90,9 @@ internal static class ReconcileRules
 
     private const int RefusedPauseMs = 10_000;
 
+    /// <summary>The pause between two reads of a workload. With the heartbeats on its way, its report then takes less than 15 s.</summary>
+    private const int WorkloadPauseMs = 8_000;
+
     /// <summary>Most observations and most comparisons that are under way, and that begin in one heartbeat.</summary>
     private const int ChecksMax = 10;
 
@@ -100,6 +106,7 @@ internal static class ReconcileRules
         ReconcileStep.AwaitDependencies => new(0, new(Bounds.HeartbeatMs, Bounds.NeedPauseMaxMs)),
         ReconcileStep.VerifyLapsed or ReconcileStep.VerifyRestored or ReconcileStep.RestoreShare =>
             new(0, Backoff.Constant(Bounds.HeartbeatMs / 2)) { RunsBeside = true },
+        ReconcileStep.WatchWorkload => new(WorkloadPauseMs, new(WorkloadPauseMs, Bounds.RestTalkMs), ChecksMax) { RunsBeside = true },
         _ => throw new ArgumentOutOfRangeException(nameof(step)),
     };
 

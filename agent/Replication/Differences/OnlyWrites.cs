@@ -104,6 +104,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls, W
         else if (await ObserveAsync(change, record, reply) is { } after)
         {
             await parts.SaveAsync(record, parts.FieldsOf(record, after, form));
+            parts.TellFleet(record, true);
             if (WarningOf(key, form, reply.Response?.Status, fields, before, after) is { } warning) write.Warn(warning);
         }
 

@@ -47,6 +47,7 @@ internal sealed class AuthorWrites(
         RequireOwner(author, write);
         if (write.Kind == OperationKind.Delete) RequireEnding(author, write);
         else WriterBook.RequireRoom(author, records.AddressOf(write.Replicant), write);
+        if (write.Kind != OperationKind.Delete) RequireCommonValues(author, records.AddressOf(write.Replicant));
         var hidden = write.Kind == OperationKind.Delete ? await LookAtDependentsAsync(author, write) : [];
         var evidence = write.Kind == OperationKind.Delete ? await ReadBeforeAsync(fleet, write) : null;
         try
@@ -139,14 +140,35 @@ internal sealed class AuthorWrites(
         return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. {AdviceOn(write)}" } : result;
     }
 
-    /// <exception cref="FleetException">Another fleet or replicant has the write's path.</exception>
+    /// <exception cref="FleetException">Another fleet or replicant has the write's path, or another fleet has its release.</exception>
     public void RequireOwnPath(string fleet, DecodedOperation write)
     {
+        // Each revision has a new record, and an upgrade leaves alone what it does not change. So no path need be in its way.
+        if (write.Profile.Rules.Resources.ReleaseOfRecord(write.Replicant.ItemPath()) is { } release
+            && records.OwnerOf(release, write.Replicant.Service, but: fleet) is { } other)
+        {
+            throw new FleetException(
+                409, $"the release {release} belongs to the fleet {other.Name}, and cannot move to another. Use the scope fleet({other.Name}). "
+                    + $"To change its sites, run 'cheops fleets set {other.Name} --labels KEY=VALUE'");
+        }
+
         if (records.At(write.Replicant) is not { } owner || owner.Group == HeldReplica.GroupOf(fleet)) return;
         if (write.ResourceProfile is { IsContainer: true } && write.Kind != OperationKind.Delete && owner.Operator == Operation.OfFleet)
             return;
         throw new FleetException(
             409, $"{owner.Key.DisplayPath()} belongs to {records.Describe(owner)} at {context.Site}, and a path has one owner");
+    }
+
+    // After a take, the replica may still have this site's overrides. The edition would carry them to all sites.
+    private void RequireCommonValues(Author author, string address)
+    {
+        if (author.Fleet.Holdings.At(address) is { } held && (held.Entry.Is(EntryMarks.Overridden)
+            || (held.IsStale && author.Draft.Overrides.Keys.Any(key => key.Address == address && key.IsFor(context.Site, records.OwnLabels)))))
+        {
+            throw new FleetException(
+                409, $"{address} may still have the overrides that {context.Site} had as a follower, and a write would spread them. "
+                    + $"See 'cheops fleets {author.Head.Name}', and retry when {context.Site} is ready");
+        }
     }
 
     // Without an identity, no read tells a user's own resource from its namesake in the fleet. Followers would change the latter.
@@ -197,6 +219,7 @@ internal sealed class AuthorWrites(
     private async Task<StepResult> SettleAsync(Author author, DecodedOperation write, Actor actor, ExecutionOutcome? outcome)
     {
         var (fleet, isKnown) = (author.Head.Name, outcome is { Kind: not OutcomeKind.InDoubt });
+        author.User = actor.Name;
         if (write.Kind == OperationKind.Delete) return await SettleDeletionAsync(author, write, isKnown ? outcome : null);
         if (isKnown && outcome!.Kind != OutcomeKind.Done) return StepResult.Done;
 

@@ -1,5 +1,6 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
@@ -20,7 +21,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         try
         {
             var made = await context.Disk.UnlessItStallsAsync(
-                () => records.Site.Find(named.Name) is { } fleet ? MakeAsync(fleet, operation) : FoundAsync(named, operation));
+                () => records.Site.FindLiving(named.Name) is { } fleet ? MakeAsync(fleet, operation) : FoundAsync(named, operation));
             return Conclude(write, named.Name, made);
         }
         catch (FleetException e)
@@ -35,10 +36,10 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         return await writes.MakeAsync(fleet.Author ?? throw new FleetException(503, fleet.WhyNoAuthor), operation);
     }
 
-    // A fleet's labels never change, so a request that the service refuses must not choose them.
+    // A request that the service refuses must not choose a fleet's labels.
     private async Task<AuthorWrite> FoundAsync(FleetLocation named, DecodedOperation operation)
     {
-        records.Site.RequireRoom();
+        await records.Site.RequireRoomAsync(named.Name);
         writes.RequireOwnPath(named.Name, operation);
         var outcome = await writes.SendAsync(named.Name, operation);
         if (outcome.Kind != OutcomeKind.Done || operation.Kind == OperationKind.Delete)
@@ -51,7 +52,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         Fleet fleet;
         try
         {
-            fleet = records.Site.Found(named.Name, operation.Replicant.Service, named.Labels);
+            fleet = await records.Site.FoundAsync(named.Name, operation.Replicant.Service, Selector.Of(named.Labels));
         }
         catch (FleetException e)
         {
@@ -62,7 +63,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
 
         using var turn = await fleet.TakeTurnAsync();
         var unfit = FleetRequests.WhyUnfit(operation.Replicant.Service, named.Labels, fleet);
-        return fleet.Author is { IsUnsettled: false } author && unfit is null
+        return fleet.Author is { IsUnsettled: false, Head.IsDeleted: false } author && unfit is null
             ? await writes.RecordAsync(author, operation, outcome)
             : new(outcome, new(StepState.Failed, unfit ?? $"{fleet.Head.Author} has just created the same fleet. Retry the request"));
     }
@@ -93,8 +94,13 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         if (recorded.Detail is { Length: > 0 } warning) write.Warn(warning);
 
         // Helm would print it for each object of a release.
-        else if (records.Site.Find(fleet)?.Author?.IsHeld != true)
-            write.Warn($"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
+        if (records.Site.Find(fleet)?.Author is { IsHeld: false, Head: var head } author)
+        {
+            if (author.AwaitsRollout) write.Warn(FleetInfos.WhyWritesWait(head));
+            else if (head.Settings.IsPaused) write.Warn($"the fleet is paused, so the other sites follow after 'cheops fleets resume {fleet}'");
+            else if (recorded.Detail is not { Length: > 0 }) write.Warn($"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
+        }
+
         write.NoteAcceptedAt(context.Site, outcome.Result, response);
         return null;
     }

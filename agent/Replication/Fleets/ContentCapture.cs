@@ -19,6 +19,7 @@ using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
@@ -49,7 +50,7 @@ internal sealed class ContentCapture(
 
         var (address, body) = (records.AddressOf(record.Key), original.Read!.Reply.Response!.Body);
         var role = kind.Rules.Resources.RoleInRelease(address, original.Content.Item);
-        if (role.IsOtherHook)
+        if (role.IsOtherHook || (role.IsHook && author.Draft.IsUninstalling))
             return new(StepState.Shared, $"{record.Key.MetaId} is a hook that stays at {context.Site}: no other site of the fleet runs it");
 
         var known = author.Draft.Find(address);
@@ -69,16 +70,22 @@ internal sealed class ContentCapture(
         if (hash.IsNone)
             return new(StepState.Failed, $"{record.Key} has more than {Edition.DocumentSizeMax} bytes. Make it smaller, or delete it");
         if (author.Draft.IsGrownBy(address, isMade) && author.WhyNoRoomFor(1) is { } full) return new(StepState.Failed, full);
-        var entry = new Entry(address, hash, MarksOf(kind, original, role))
+        var marks = MarksOf(kind, original, role);
+        var entry = new Entry(address, hash, marks)
         {
-            Release = role.Release ?? "",
+            Release = role.Release ?? SyncReleaseOf(address, marks, role),
             Revision = role.Revision,
             Containers = [.. needs.Where(static need => need.Reference is null).Take(Entry.ContainersMax).Select(NameOf)],
             Needs = [.. needs.Where(static need => need.Reference is not null).Take(Entry.NeedsMax).Select(NameOf)],
         };
         var expires = RequestMarks.AnyIn(kind, kind.ExpiresIf, body);
-        author.Write(new(isMade ? DraftChangeKind.Create : DraftChangeKind.Update, entry) { Release = role.State },
-            (replica with { Actor = content.Actor, Expires = expires }).Encode());
+        var change = new DraftChange(isMade ? DraftChangeKind.Create : DraftChangeKind.Update, entry)
+        {
+            Release = role.State,
+            Chart = Quotes.Cut(Printable.Line(kind.Rules.Resources.ChartOf(address, original.Content.Item)), EditionNote.TextLengthMax),
+            IsReturn = IsReturn(author, entry, role, other => HasSameValues(kind, record, other, content)),
+        };
+        author.Write(change, (replica with { Actor = content.Actor, Expires = expires }).Encode());
         return known?.Content == hash ? Unchanged(write, kind) : new(StepState.Done, warning);
 
         long NameOf(Need need) => Entry.NameOf(records.AddressOf(need.Key));
@@ -106,6 +113,20 @@ internal sealed class ContentCapture(
 
         var hash = Store(author, await ContentOfAsync(original, null, actor, null));
         if (!hash.IsNone) author.Write(new(DraftChangeKind.Update, new(address, hash, EntryMarks.Lasting | EntryMarks.Brought)), default);
+    }
+
+    private static string SyncReleaseOf(string address, EntryMarks marks, ReleaseRole role) =>
+        role.SyncHook is { } name && marks.HasFlag(EntryMarks.Run) ? $"{Entry.SyncPrefix}{address[..(address.LastIndexOf('/') + 1)]}{name}" : "";
+
+    // The rollback of a revision that has failed here goes back to what is rolling out already.
+    private static bool IsReturn(Author author, Entry entry, ReleaseRole role, Predicate<FleetContent> hasSameValues)
+    {
+        if (author.Head.IsStable) return false;
+        if (role.IsRollback) return !author.Draft.Holds.Any(hold => hold.Record.Release == role.Release && hold.State == ReleaseState.Failed);
+        return !entry.Is(EntryMarks.Run | EntryMarks.Hook | EntryMarks.Record) && IsSameIn(author.Review.Stable) && !IsSameIn(author.Review.Newest);
+
+        bool IsSameIn(Edition edition) => edition.Entries.LastOrDefault(one => one.Address == entry.Address) is { } other
+            && FleetContent.Decode(author.Fleet.Editions.Read(other.Content)) is { } content && hasSameValues(content);
     }
 
     // The executor's record of a new resource is not the fleet's.
@@ -215,7 +236,8 @@ internal sealed class ContentCapture(
         // What is put again byte for byte stays as it is.
         if (!create.Body.Span.SequenceEqual(original.Read!.Reply.Response!.Body.Span)) create = create.WithBody(Shortened(create.Body));
         repair = repair.WithBody(Shortened(repair.Body));
-        return new(actor, Bare(create), Bare(repair), pins.Count == 0 ? default : Shortened(JsonTree.BytesOf(pins)));
+        var whole = new FleetContent(actor, Bare(create), Bare(repair), pins.Count == 0 ? default : Shortened(JsonTree.BytesOf(pins)));
+        return kind.Traits.RecordsWriters ? whole.Edited(kind.Rules.Resources.RemoveToolState) : whole;
 
         JsonObject Compared(ResourceContent content) =>
             ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, original.Record.Key.MetaId), [], content);
@@ -257,8 +279,11 @@ internal sealed class ContentCapture(
     private bool IsSame(ResourceProfile kind, ReplicantRecord record, FleetContent before, FleetContent now) =>
         before.Actor.IsSameAs(now.Actor) && before.Create.Target == now.Create.Target
             && before.Create.Body.Span.SequenceEqual(now.Create.Body.Span)
-        && before.Pins.Span.SequenceEqual(now.Pins.Span)
         && (before.Repair.RepairedFields() is not { } named || now.Repair.RepairedFields()?.IsSubsetOf(named) == true)
+        && HasSameValues(kind, record, before, now);
+
+    private bool HasSameValues(ResourceProfile kind, ReplicantRecord record, FleetContent before, FleetContent now) =>
+        before.Pins.Span.SequenceEqual(now.Pins.Span)
         && ResourceContent.Decode(before.Repair.Body.Span) is { } former && ResourceContent.Decode(now.Repair.Body.Span) is { } present
         && instance.Contents.Compare(kind, record.Key, null, [], former, present).Differences().IsEmpty;
 }

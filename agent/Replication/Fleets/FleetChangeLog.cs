@@ -29,12 +29,13 @@ internal sealed class FleetChangeLog(string self, Fleet fleet, FleetParts parts)
     public LeftChange? FindLeft(string service, Func<IEnumerable<LeftChange>, LeftChange?> choose)
     {
         var head = fleet.Head;
-        if (head.Service != service || !fleet.HoldsPaths || fleet.Author is not null) return null;
-        var allowed = head.EditionFor(Head.WaveOf(parts.Labels.Of(self)));
+        if (head.Service != service || !fleet.HoldsPaths || fleet.Author is not null || fleet.Ending.IsDue) return null;
+        var allowed = fleet.Follower.IsInWindow ? head.EditionFor(self, parts.Labels.Of(self)) : default;
         if (fleet.Follower.Progress.Edition.IsAfter(allowed)) allowed = fleet.Follower.Progress.Edition;
 
         var hasFailed = fleet.Follower.Progress.State == FollowState.Failed;
-        var later = head.Newest.IsAfter(allowed) ? LeftIn(head.Newest, hasFailed || head.Halt != Halt.None) : [];
+        var isHeld = head.Halt != Halt.None || head.Settings.IsPaused || head.Settings.IsPinned(self) || !fleet.Follower.IsInWindow;
+        var later = head.Newest.IsAfter(allowed) ? LeftIn(head.Newest, hasFailed || isHeld) : [];
         return choose(LeftIn(allowed, hasFailed).Concat(later.Select(static change => change with { FollowsOtherSites = true })));
     }
 
@@ -59,7 +60,7 @@ internal sealed class FleetChangeLog(string self, Fleet fleet, FleetParts parts)
     /// What an author has not signed before another takes the fleet is a conflict, and no site executes it. A site that has never begun an
     /// edition has nothing of the fleet to lose.
     /// </remarks>
-    public bool HasReceived(IReadOnlyList<LogPlace> places) => fleet.Author is not null || !fleet.HoldsPaths
+    public bool HasReceived(IReadOnlyList<LogPlace> places) => fleet.Author is not null || !fleet.HoldsPaths || fleet.Ending.IsDue
         || (Newest is { Ancestry: var ancestry } && places.All(place => fleet.Head.Epoch.Count > place.Writer
             || (fleet.Head.Epoch.Count == place.Writer && ancestry.Any(written => written.Place >= place.Number))));
 
@@ -76,7 +77,7 @@ internal sealed class FleetChangeLog(string self, Fleet fleet, FleetParts parts)
         var (count, writtenUnixMs) = (0, (name.Stamp * 1000) - Author.QuietMs - Bounds.HeartbeatMs);
         foreach (var entry in fleet.Editions.Find(name.Root)?.Entries ?? [])
         {
-            if (fleet.Holdings.Find(entry.Id) is not { Exists: true } held || held.Entry.Content == entry.Content) continue;
+            if (fleet.Holdings.Find(entry.Id) is not { Exists: true } held || held.IsAt(entry)) continue;
             if (ViewOf(held, entry.Changed, writtenUnixMs, [self]) is not { } view) continue;
             var content = count++ < Bounds.EarlierReadMax ? FleetContent.Decode(fleet.Editions.Read(entry.Content)) : null;
 

@@ -1,5 +1,9 @@
+using System.Text.Json.Nodes;
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -24,6 +28,14 @@ internal sealed record FleetContent(Actor Actor, Operation Create, Operation Rep
         byte[] encoded = isSecret || bytes.Length >= Edition.ContentSizeMax ? [Packed, .. Packing.Pack(bytes)] : [Plain, .. bytes];
         return encoded.Length <= Edition.ContentSizeMax ? encoded : null;
     }
+
+    /// <summary>The same with an edit of the document that is created, and of the one that is repaired.</summary>
+    /// <param name="edit">Changes a document, and returns whether it has.</param>
+    public FleetContent Edited(Func<JsonObject, bool> edit) => this with
+    {
+        Create = JsonTree.TryParse(Create.Body.Span) is JsonObject body && edit(body) ? Create.WithBody(JsonTree.BytesOf(body)) : Create,
+        Repair = ResourceContent.Decode(Repair.Body.Span) is { IsJson: true } read && edit(read.Item) ? Repair.WithBody(read.Encode()) : Repair,
+    };
 
     /// <summary>Null when it is malformed, or of a later version.</summary>
     public static FleetContent? Decode(ReadOnlyMemory<byte> encoded)

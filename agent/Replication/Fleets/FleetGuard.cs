@@ -43,7 +43,7 @@ internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuar
 
     // The other guards see a fleet's write as FleetRequests will execute it: at the author, which may be another site.
     private Plan AsExecuted(Plan plan) => plan is not FleetPlan named ? plan
-        : site.Find(named.Name) is { Author: null } fleet ? new SitePlan(fleet.Head.Author, IsLocal: false)
+        : site.FindLiving(named.Name) is { Author: null } fleet ? new SitePlan(fleet.Head.Author, IsLocal: false)
         : new AllPlan(ReplicationOperator.Fleet, [new SitePlan(site.Parts.Trust.Site, IsLocal: true)], named.Replicant);
 
     private static bool IsIn(Entry entry, string address) => entry.Containers.Contains(Entry.NameOf(address)) || entry.IsBelow(address);

@@ -23,7 +23,7 @@ internal static class FleetProblems
     public static Problem NotItsScope(string what, Fleet fleet) => Refused(
         409,
         $"{what} belongs to the fleet {fleet.Name}. Change it with the scope fleet({fleet.Name}) at {fleet.Head.Author}, "
-        + "or give one site other values with only(SITE)");
+        + $"or give sites other values with 'cheops fleets override {fleet.Name}' or only(SITE)");
 
     public static Problem NotRecorded(string site, string fleet, StepResult result) => new()
     {

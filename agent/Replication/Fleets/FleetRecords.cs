@@ -1,10 +1,12 @@
 using System.Text;
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Fleets;
 
@@ -28,6 +30,14 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
     public Fleet? FleetOf(ReplicantRecord record) =>
         record.Operator == Operation.OfFleet ? Site.All.FirstOrDefault(fleet => HeldReplica.GroupOf(fleet.Name) == record.Group) : null;
 
+    /// <summary>This site's labels.</summary>
+    public Labels OwnLabels => Site.Parts.Labels.Of(context.Site);
+
+    /// <summary>The fleet, other than one, of which this site has the records of a release; null for none.</summary>
+    public Fleet? OwnerOf(string release, string service, string but) => Site.All.FirstOrDefault(
+        fleet => fleet.Name != but && fleet.HoldsPaths && fleet.Head.Service == service
+            && fleet.Holdings.All.Any(held => held.Exists && held.Entry.Is(EntryMarks.Record) && held.Entry.Release == release));
+
     /// <summary>Whether the table has a record from before a crash that no fleet holds any more. It is then removed.</summary>
     public bool IsAbandoned(ReplicantRecord record)
     {
@@ -44,8 +54,9 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
 
     /// <summary>Whether this site is deleting a fleet's resource. A person may then have to help, as by removing a finalizer.</summary>
     public bool IsBeingDeleted(ReplicantRecord record) =>
-        FleetOf(record) is { Author: null } fleet && fleet.Holdings.At(AddressOf(record.Key)) is { } held
-        && fleet.Editions.Find(fleet.Follower.Progress.Edition.Root)?.Deletions.Any(one => one.Id == held.Id) == true;
+        FleetOf(record) is { } fleet && fleet.Holdings.At(AddressOf(record.Key)) is { } held && (fleet.Ending.IsDue
+            || (fleet.Author is null && fleet.Editions.Find(fleet.Follower.Progress.Edition.Root) is { } edition
+                && (edition.Deletions.Any(one => one.Id == held.Id) || edition.Entries.Any(one => one.Id == held.Id && one.Removed != 0))));
 
     /// <summary>The record of a resource that a request has made, or has found.</summary>
     public ReplicantRecord NewRecord(string fleet, Operation request, string localId, string identity, bool isMade)

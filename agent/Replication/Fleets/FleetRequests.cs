@@ -37,10 +37,11 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
     /// <summary>Why a scope does not fit the fleet of its name; null when it does.</summary>
     public static string? WhyUnfit(string service, Labels labels, Fleet fleet) =>
         fleet.Head.Service != service
-            ? $"the fleet {fleet.Name} belongs to the service {fleet.Head.Service}. Give {service} a fleet of another name"
-        : !labels.IsEmpty && labels != fleet.Head.Labels
-            ? $"the fleet {fleet.Name} is for the sites with {fleet.Head.Labels}, and its labels cannot change. Use fleet({fleet.Name}), "
-                + "or choose another name"
+            ? $"the fleet {fleet.Name} belongs to the service {fleet.Head.Service}. Give {service} a fleet of another name, "
+                + $"or free the name with 'cheops fleets delete {fleet.Name}'"
+        : !labels.IsEmpty && labels != fleet.Head.Selector.Required
+            ? $"the fleet {fleet.Name} is for the sites with {fleet.Head.Selector}, and a scope does not change that. Use fleet({fleet.Name}), "
+                + $"free the name with 'cheops fleets delete {fleet.Name}', or run 'cheops fleets set {fleet.Name} --labels {labels}'"
         : null;
 
     private Problem? WhyRefused(in PlannedRequest request, FleetPlan named, Fleet? fleet)
@@ -72,7 +73,7 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
         return !named.Labels.IsEmpty ? null : FleetProblems.Refused(
             422,
             $"there is no fleet {named.Name}. To create the fleet, name its sites by their labels, as in fleet({named.Name}, kind=shop)"
-            + Proto.NearestName.Hint(named.Name, [.. site.All.Select(static one => one.Name)]));
+            + Proto.NearestName.Hint(named.Name, [.. site.Living.Select(static one => one.Name)]));
     }
 
     // A request that has come from another site is not handed on: the sites disagree on the author for a moment.

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Mesh;
@@ -92,9 +93,15 @@ internal sealed class FleetResources(
 
     private async Task<StepResult> ChangeAsync(Head head, Holding held, FleetContent copy, bool overwrites)
     {
-        var (former, writers) = (HeldReplica.Of(held), WritersOf(copy));
+        var (former, writers, before) = (HeldReplica.Of(held), WritersOf(copy), ContentOf(head, held));
+        if (held.Entry.Is(EntryMarks.Overridden) && JsonTree.TryParse((before?.Pins ?? default).Span) is JsonObject pinned)
+        {
+            var (pins, common) = (JsonTree.TryParse(copy.Pins.Span) as JsonObject, JsonTree.TryParse(copy.Create.Body.Span) as JsonObject);
+            copy = copy with { Pins = JsonTree.BytesOf(PinnedFields.Undoing(pins ?? [], pinned, common)) };
+        }
+
         (copy, var read) = await ReadAsAnyAsync(copy, writers, former.Record);
-        var (replica, repair) = (former with { Actor = copy.Actor, Refused = [] }, RepairSince(ContentOf(head, held), copy));
+        var (replica, repair) = (former with { Actor = copy.Actor, Refused = [] }, RepairSince(before, copy));
         if (WhyNotHeld(head, held, read, copy, repair) is { } unread)
         {
             return unread.State == StepState.Missing && !overwrites
@@ -112,7 +119,7 @@ internal sealed class FleetResources(
         }
 
         var result = FollowerRequests.As(copy.Actor, await RepairAsync(head, copy, repair, replica.Record, read));
-        return result.State == StepState.Done ? result with { Local = replica.Encode() } : result;
+        return result.State == StepState.Done ? result with { Local = replica.Encode(), Own = OwnPlaces.In(read.Content!, before, copy) } : result;
     }
 
     // A replica that is taken over from a former resource, or is restored, must lose what users had set only before.
@@ -223,6 +230,27 @@ internal sealed class FleetResources(
     });
 
     /// <inheritdoc/>
+    public async Task<Availability> ReadAvailabilityAsync(Head head, Holding held)
+    {
+        long? instances = null;
+        var result = await GuardedAsync(async () =>
+        {
+            var replica = HeldReplica.Of(held);
+            var reader = RequestFor(replica, "GET");
+            var read = await ReadAsync(reader, replica.Record);
+            if (WhyUnread(reader, replica.Record, read) is { } unread)
+                return unread.State == StepState.Missing ? unread : unread with { State = StepState.Waiting };
+
+            var found = reader.ResourceProfile!.Rest is not { } rest ? reader.ResourceProfile.Rules.Status?.AvailabilityOf(read.Content!.AsItIs().Item)
+                : ResourceReadiness.Of(rest, read.Reply.Response!.Body) is { Kind: ReadinessKind.Failed } failed ? (0, failed.Said)
+                : (1, null);
+            instances = found?.Instances;
+            return found?.Shortfall is { } shortfall ? new(StepState.Failed, shortfall) : StepResult.Done;
+        });
+        return new(result.State, instances, result.Detail);
+    }
+
+    /// <inheritdoc/>
     /// <remarks>This site's own profile has the last word on what holds data or other resources.</remarks>
     public Task<StepResult> DeleteAsync(Head head, Holding held) => GuardedAsync(async () =>
     {
@@ -310,8 +338,9 @@ internal sealed class FleetResources(
         if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
         var overwritten = instance.Contents.OwnFields?.OverwrittenIn(record, read.Content!) ?? [];
         var fields = _repairer.DifferencesOf(repair, record, read.Content!).AddRange(overwritten.Select(FieldPointer.Display));
-        return fields.IsEmpty && FollowedReplicas.HasPins(copy.Pins, read) ? StepResult.Done
+        var result = fields.IsEmpty && FollowedReplicas.HasPins(copy.Pins, read) ? StepResult.Done
             : new(StepState.Failed, $"differs in {(fields.IsEmpty ? FollowedReplicas.NamesOf(copy.Pins) : string.Join(", ", fields))}");
+        return result with { Own = OwnPlaces.In(read.Content!) };
     }
 
     // The author is allowed to write this one service.

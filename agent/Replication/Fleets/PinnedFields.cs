@@ -78,10 +78,27 @@ internal static class PinnedFields
         }
     }
 
+    /// <summary>Adds the common values for what only a former content pins. No comparison would undo an override that has ended.</summary>
+    /// <param name="pins">Receives them.</param>
+    /// <param name="former">The former content's pins.</param>
+    /// <param name="common">The body of the present content's create.</param>
+    public static JsonObject Undoing(JsonObject pins, JsonObject former, JsonObject? common)
+    {
+        foreach (var (name, value) in former)
+        {
+            if (value is JsonObject inner && pins[name] is JsonObject or null)
+                pins[name] = Undoing(pins[name]?.DeepClone().AsObject() ?? [], inner, common?[name] as JsonObject);
+            else if (!pins.ContainsKey(name)) pins[name] = common?[name]?.DeepClone();
+        }
+
+        return pins;
+    }
+
     /// <summary>Whether a resource has all pinned values.</summary>
     public static bool AreIn(JsonNode? pins, JsonNode? item) => pins switch
     {
-        JsonObject members => item is JsonObject others && members.All(member => AreIn(member.Value, others[member.Key])),
+        JsonObject members => (item is JsonObject || (item is null && members.Count > 0))
+            && members.All(member => AreIn(member.Value, item?[member.Key])),
         JsonArray list =>
             item is JsonArray other && list.Count == other.Count && list.Zip(other).All(static both => AreIn(both.First, both.Second)),
         _ => JsonNode.DeepEquals(pins, item),

@@ -40,6 +40,7 @@ internal sealed class SiteFleets : IEditionComparer
             Resources = new FleetResources(
                 context, instance, shared.Executor, following, sender, _records, _writes, new(context, instance), broad,
                 new(context.Site, _records, shared.Runs.OtherGroups)),
+            Contents = new FleetContents(context, shared.Index),
             Labels = around.Labels,
             Files = around.Files,
             Time = context.Time,
@@ -67,6 +68,13 @@ internal sealed class SiteFleets : IEditionComparer
 
     /// <inheritdoc cref="FleetRecords.IsReleased"/>
     public bool IsReleased(ReplicantKey key) => _records.IsReleased(key);
+
+    /// <inheritdoc/>
+    public IStandingStep WorkloadStep => field ??= new WorkloadStep(Site);
+
+    /// <inheritdoc cref="DriftWatch.NoteOwnFields"/>
+    public void NoteOwnFields(ReplicantRecord record, bool areAccepted) =>
+        _records.FleetOf(record)?.Follower.Drift.NoteOwnFields(_records.AddressOf(record.Key), areAccepted);
 
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
         new FleetPolicy(

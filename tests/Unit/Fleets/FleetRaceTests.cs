@@ -125,7 +125,7 @@ public sealed class FleetRaceTests
     private async Task FoundAsync()
     {
         _office.Start();
-        _office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
+        _office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Sought);
         foreach (var address in (string[])["/a", "/b"]) await _office.Service.WriteAsync(address, "good 1"u8.ToArray());
         await _world.RunAsync(10);
     }

@@ -36,7 +36,7 @@ internal sealed class FleetStory(int seed)
         _world.Add("stranger", isReachable: _world.Random.Next(2) == 0);
         foreach (var site in All) site.Start();
         foreach (var site in All.Where(site => site.Name is not ("admin1" or "stranger"))) Label(_world.Sites["admin1"], site);
-        _world.Sites["admin1"].Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
+        _world.Sites["admin1"].Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Sought);
         await RunAsync(5);
 
         _world.HasFaults = true;
@@ -144,7 +144,7 @@ internal sealed class FleetStory(int seed)
         await RunAsync(60);
         _world.Require(Authors.Count() <= 1, "there is at most one author");
         if (_world.Sites["admin2"].Fleet is null)
-            _world.Sites["admin2"].Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
+            _world.Sites["admin2"].Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Sought);
         if (!Authors.Any()) await _world.Sites["admin2"].Commands.TakeAsync(FleetWorld.FleetName);
 
         var author = Authors.First();

@@ -30,7 +30,7 @@ public sealed class FleetTheftTests
 
     private async Task WriteAsync(WorldSite author, string value)
     {
-        if (author.Fleet is null) author.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
+        if (author.Fleet is null) author.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Sought);
         await author.Service.WriteAsync("/a", Encoding.UTF8.GetBytes(value));
         await _world.RunAsync(20);
     }

@@ -23,6 +23,8 @@ internal sealed class FleetWorld(int seed)
 
     public static Labels Shops { get; } = Labels.Parse("kind=shop")!;
 
+    public static Selector Sought { get; } = Selector.Of(Shops);
+
     public Simulator Simulator { get; } = new();
 
     public Random Random { get; } = new(seed);

@@ -26,7 +26,7 @@ public sealed class RolloutTests
             .. Some(FollowState.Ready, ready), .. Some(FollowState.Working, working), .. Some(FollowState.Failed, failed),
             .. Some(FollowState.NotHeard, unheard),
         ];
-        var head = Rollout.WithHalt(Rollout.Begin(Stable, Second, deletesMost: false, sites, 0), sites);
+        var head = Rollout.WithHalt(Rollout.Begin(Stable, Second, Halt.None, sites, 0, standsStill: false), sites);
 
         Assert.Equal(verdict, head.Halt == Halt.Failures ? "halts" : Rollout.MayPass(head, sites) ? "passes" : "waits");
 
@@ -37,11 +37,11 @@ public sealed class RolloutTests
     public void Empty_waves_are_skipped_and_later_ones_keep_the_stable_edition()
     {
         List<WaveSite> sites = [new("canary", 3, FollowState.Ready), new("shop", Head.LastWave, FollowState.NotHeard)];
-        var head = Rollout.Begin(Stable, Second, deletesMost: false, sites, 0);
+        var head = Rollout.Begin(Stable, Second, Halt.None, sites, 0, standsStill: false);
 
         Assert.Equal((Second, default), (head.EditionFor(3), head.EditionFor(Head.LastWave)));
         Assert.Equal(default, (head with { Halt = Halt.Failures }).EditionFor(3));
-        Assert.Equal(default, Rollout.Begin(Stable, Second, deletesMost: true, sites, 0).EditionFor(3));
+        Assert.Equal(default, Rollout.Begin(Stable, Second, Halt.Deletions, sites, 0, standsStill: false).EditionFor(3));
         Assert.True(Rollout.Pass(Rollout.Pass(head, sites, 0), sites, 0).IsStable);
     }
 }

@@ -59,7 +59,7 @@ public sealed class SickNeighbourTests
     {
         foreach (var site in _world.Sites.Values) site.Start();
         _office.Labels.Sign(_world.Sites.Keys.Where(name => name != "office").ToDictionary(name => name, Labels (_) => FleetWorld.Shops));
-        _office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
+        _office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Sought);
         await WriteAsync("good 1", 30);
         Assert.Equal(("good 1", 1), (ValueAt(_shop), _office.Fleet!.Head.Stable.Number));
     }

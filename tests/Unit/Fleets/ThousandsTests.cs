@@ -26,7 +26,7 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
         _world.SharedLabels = Office.Labels;
         WorldSite[] shops = [.. Enumerable.Range(0, count - 1).Select(at => _world.Add($"shop-{at:0000}", isReachable: at < 3))];
         Office.Labels.Sign(shops.Index().ToDictionary(one => one.Item.Name, one => Labels.Parse(WaveOf(one.Index, count))!));
-        Office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
+        Office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Sought);
         for (var at = 0; at < 200; at++) await Office.Service.WriteAsync($"/v1/items/item-{at}", Encoding.UTF8.GetBytes($"price {at}"));
         await WakeAsync(shops);
 

@@ -1,11 +1,13 @@
 using System.Text;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Tests.Unit.Fleets;
 
 /// <summary>A site's service as one run of its agent uses it. A content is the resource itself.</summary>
-internal sealed class WorldService(FleetWorld world, WorldSite site, CancellationToken closing) : IFleetResources
+internal sealed class WorldService(FleetWorld world, WorldSite site, CancellationToken closing) : IFleetResources, IFleetContents
 {
     /// <summary>The address of a resource that holds data.</summary>
     public const string Claim = "/claim";
@@ -61,6 +63,23 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
         CompareAsync(head, held, content);
 
     public Task<StepResult> ObserveAsync(Head head, Holding held) => Task.FromResult(StepResult.Done);
+
+    public Task<Availability> ReadAvailabilityAsync(Head head, Holding held) => Task.FromResult(new Availability(StepState.Done));
+
+    public bool HasService(string service) => true;
+
+    public string AddressOf(string service, string path) => path;
+
+    public (string Encoded, string Text)? Base64MembersOf(string service, string address) => null;
+
+    public ContentFacts? FactsOf(ReadOnlyMemory<byte> content) => new(JsonTree.TryParse(content.Span) as JsonObject);
+
+    public byte[]? With(ReadOnlyMemory<byte> content, List<SiteValue> edits)
+    {
+        var document = FactsOf(content)!.Document!;
+        SiteValues.Apply(edits, document);
+        return JsonTree.BytesOf(document);
+    }
 
     public async Task<StepResult> DeleteAsync(Head head, Holding held)
     {

@@ -155,6 +155,7 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
                 Trust = this,
                 Links = this,
                 Resources = Service,
+                Contents = Service,
                 Labels = world.SharedLabels ?? new(this, Files("data"), world.Simulator.Time) { RaiseIncident = site.LabelIncidents.Add },
                 Files = Files,
                 Time = world.Simulator.Time,
