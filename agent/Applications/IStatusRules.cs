@@ -30,7 +30,9 @@ public interface IStatusRules
     /// <summary>What a resource's service has left to do at this site, or why it has given up; null when it is rolled out.</summary>
     (string Why, bool HasFailed)? LagOf(JsonObject resource) => null;
 
-    /// <summary>How many instances of a workload are available, and why those are too few. Null for a resource that is no workload.</summary>
+    /// <summary>
+    /// How many instances of a workload are available, and why those are too few. Null for a resource that is no workload.
+    /// </summary>
     (long Instances, string? Shortfall)? AvailabilityOf(JsonObject resource) => null;
 
     /// <summary>

@@ -16,9 +16,11 @@ internal static class FleetChangeCommands
 
     private static readonly Option Window = new("--window", "HOURS", "when sites begin editions, such as 'Mon-Thu 22:00-05:00'; or none");
 
-    private static readonly Option Labels = new("--labels", "LABELS", "the fleet's sites, such as 'kind=shop,size!=kiosk,region in (north,west)'");
+    private static readonly Option Labels =
+        new("--labels", "LABELS", "the fleet's sites, such as 'kind=shop,size!=kiosk,region in (north,west)'");
 
-    private static readonly Option Service = new("--service", "SERVICE", "with --labels: create the fleet for this service, without a resource");
+    private static readonly Option Service =
+        new("--service", "SERVICE", "with --labels: create the fleet for this service, without a resource");
 
     private static readonly Option Keep = new("--keep", "", "leave the resources at all sites, as their own");
 
@@ -42,9 +44,14 @@ internal static class FleetChangeCommands
             """,
         Positionals = [FleetCommands.Name],
         Options = [Soak, AtOnce, Window, Labels, Service, .. FleetCommands.Common],
-        Examples = ["cheops fleets set till --soak 10m --at-once 20 --window 22:00-05:00", "cheops fleets set till --service kube --labels kind=shop"],
+        Examples =
+        [
+            "cheops fleets set till --soak 10m --at-once 20 --window 22:00-05:00",
+            "cheops fleets set till --service kube --labels kind=shop",
+        ],
         Run = static invocation => !new[] { Soak, AtOnce, Window, Labels }.Any(invocation.Has)
-            ? Task.FromResult(invocation.Fail(ExitCode.Mistake, "give --soak, --at-once, --window or --labels. 'cheops fleets NAME' shows them"))
+            ? Task.FromResult(
+                invocation.Fail(ExitCode.Mistake, "give --soak, --at-once, --window or --labels. 'cheops fleets NAME' shows them"))
             : RunAsync(invocation, new()
             {
                 Soak = invocation.Value(Soak),
@@ -159,7 +166,8 @@ internal static class FleetChangeCommands
             DryRun = !invocation.Has(Yes) && (question is not null || invocation.Has(Remove)),
         };
         var reply = await SendAsync(invocation, client, request);
-        if (reply.Status != 200 || reply.Read<FleetChangedResponse>() is not { IsDone: false } planned) return await PrintAsync(invocation, reply);
+        if (reply.Status != 200 || reply.Read<FleetChangedResponse>() is not { IsDone: false } planned)
+            return await PrintAsync(invocation, reply);
 
         var plan = Lines(planned.Changes, "") + Lines(planned.Warnings, "warning: ");
         if (question is null) return invocation.Fail(ExitCode.Mistake, $"{plan}Nothing was deleted. Add --yes to go on");

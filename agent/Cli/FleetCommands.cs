@@ -116,7 +116,8 @@ internal static class FleetCommands
         if (waits && !isNamed) return invocation.Fail(ExitCode.Mistake, "--wait needs the name of a fleet");
         var query = QueryOf(invocation);
         if (query.Length > 0 && (waits || !isNamed))
-            return invocation.Fail(ExitCode.Mistake, $"{(invocation.Has(Site) ? "--site" : "--all")} needs the name of a fleet, and excludes --wait");
+            return invocation.Fail(
+                ExitCode.Mistake, $"{(invocation.Has(Site) ? "--site" : "--all")} needs the name of a fleet, and excludes --wait");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
 
         var reply = waits
@@ -137,7 +138,8 @@ internal static class FleetCommands
         fleet.State == FleetInfo.Deleted || (fleet.State == FleetInfo.IsStable && (fleet.SiteCount ?? fleet.Waves?.Length) != 0);
 
     private static bool IsMoving(FleetInfo fleet) => fleet.State is FleetInfo.Writing or FleetInfo.Rolling
-        || (fleet.State == FleetInfo.Deleting && (fleet.Here?.State == "working" || fleet.Waves?.Any(static wave => wave.NotHeard > wave.Down) == true));
+        || (fleet.State == FleetInfo.Deleting
+            && (fleet.Here?.State == "working" || fleet.Waves?.Any(static wave => wave.NotHeard > wave.Down) == true));
 
     private static async Task<ApiReply> AwaitAsync(Invocation invocation, ApiClient client, int seconds)
     {

@@ -69,9 +69,12 @@ internal static class FleetScreen
     {
         FleetInfo.Deleted => "the fleet is deleted",
         FleetInfo.Deleting => "the fleet is deleted"
-            + (fleet.Waves?.Sum(static wave => wave.Sites) is > 0 and var left ? $", but has not ended at {Screen.Count(left, "site")} yet" : ""),
+            + (fleet.Waves?.Sum(static wave => wave.Sites) is > 0 and var left
+                ? $", but has not ended at {Screen.Count(left, "site")} yet"
+                : ""),
         FleetInfo.Writing or FleetInfo.Held => $"the next edition: {fleet.State}",
-        _ => $"edition {fleet.Edition}: {Text(fleet.State)}{(fleet.SoakSeconds is { } left ? $", the wave soaks for {Age.OfSeconds(left)} more" : "")}",
+        _ => $"edition {fleet.Edition}: {Text(fleet.State)}"
+            + (fleet.SoakSeconds is { } left ? $", the wave soaks for {Age.OfSeconds(left)} more" : ""),
     };
 
     private static string SettingsOf(FleetInfo fleet) =>
@@ -101,7 +104,8 @@ internal static class FleetScreen
         [
             .. editions.Select(static one => new[]
             {
-                one.Edition == 0 ? "-" : $"{one.Edition}", one.State, one.Time is { } at ? Time(at) : "-", OrDash(one.Users), OrDash(one.Charts),
+                one.Edition == 0 ? "-" : $"{one.Edition}", one.State, one.Time is { } at ? Time(at) : "-",
+                OrDash(one.Users), OrDash(one.Charts),
                 $"{one.Sites}", $"{one.Down}", OrDash(string.Join(", ", one.Names.Take(NamedMax)) + (one.Sites > NamedMax ? ", ..." : "")),
             }),
         ]);
@@ -112,18 +116,15 @@ internal static class FleetScreen
             .. sites.Select(static one => new[]
             {
                 one.Site,
-                one.State != "not heard" || one.Down is null ? one.State + (one.Down == true ? ", down" : "") : one.Down.Value ? "down" : "waiting",
+                one.State != "not heard" || one.Down is null ? one.State + (one.Down == true ? ", down" : "")
+                    : one.Down.Value ? "down" : "waiting",
                 one.Edition is > 0 ? $"{one.Edition}" : "-",
                 OrDash(DetailOf(one)),
             }),
         ]);
 
-    private static string DetailOf(FleetSiteInfo site) => string.Join("; ", new[] { site.Detail, site.Waits switch
-    {
-        null => "",
-        FleetSiteInfo.Pinned => "pinned",
-        var other => $"waits for its {other}",
-    } }.Where(static part => part.Length > 0));
+    private static string DetailOf(FleetSiteInfo site) => site.Waits is not { } cause ? site.Detail
+        : (site.Detail.Length > 0 ? $"{site.Detail}; " : "") + (cause == FleetSiteInfo.Pinned ? "pinned" : $"waits for its {cause}");
 
     private static string OrDash(string text) => text.Length > 0 ? text : "-";
 }

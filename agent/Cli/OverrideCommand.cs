@@ -24,7 +24,8 @@ internal static class OverrideCommand
         IsFile = true,
     };
 
-    private static readonly Option Remove = new("--remove", "", "remove the overrides of the fields, or of the whole resource, for those sites");
+    private static readonly Option Remove =
+        new("--remove", "", "remove the overrides of the fields, or of the whole resource, for those sites");
 
     public static readonly Command Command = new()
     {
@@ -107,7 +108,8 @@ internal static class OverrideCommand
         var (all, isWide) = (reply.Read<OverridesResponse>().Overrides, invocation.Value(CommonOptions.Output) == "wide");
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : all.Length == 0 ? "no overrides\n" : TextTable.Format(
             ["RESOURCE", "FOR", "FIELD", "TARGET", "VALUE"],
-            [.. all.Select(one => new[] { one.Resource, one.Site ?? one.Labels ?? "all sites", one.Field, Text(one.Target), Shown(one) })]));
+            [.. all.Select(
+                one => new[] { one.Resource, one.Site ?? one.Labels ?? "all sites", one.Field, Text(one.Target), Shown(one) })]));
         return ExitCode.Ok;
 
         string Shown(OverrideInfo one) => $"{one.Value}{(one.Replaces is null ? "" : $" for {one.Replaces}")}" is var text

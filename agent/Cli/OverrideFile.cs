@@ -41,7 +41,8 @@ internal static class OverrideFile
         try
         {
             var parsed = JsonNode.Parse(text, documentOptions: Options);
-            if (parsed is not (JsonArray { Count: > 0 } or JsonObject)) return "expected a list of overrides. See 'cheops fleets override --help'";
+            if (parsed is not (JsonArray { Count: > 0 } or JsonObject))
+                return "expected a list of overrides. See 'cheops fleets override --help'";
             foreach (var element in parsed as JsonArray ?? [parsed])
             {
                 if (WhyMalformed(element, removes) is { } mistake) return $"override {overrides.Count + 1}: {mistake}";
@@ -61,7 +62,9 @@ internal static class OverrideFile
         }
         catch (JsonException e)
         {
-            return e.LineNumber is { } line ? $"line {line + 1}, column {e.BytePositionInLine + 1}: this is not JSON" : "an object has a member twice";
+            return e.LineNumber is { } line
+                ? $"line {line + 1}, column {e.BytePositionInLine + 1}: this is not JSON"
+                : "an object has a member twice";
         }
         catch (InvalidOperationException)
         {
@@ -74,11 +77,14 @@ internal static class OverrideFile
         element is not JsonObject members ? "expected an object"
         : members.Select(static one => one.Key).Except(Members).FirstOrDefault() is { } unknown
             ? $"'{Printable.Line(unknown)}' is unknown. The members are {string.Join(", ", Members)}"
-        : ((string[])["resource", "field", .. removes ? (string[])[] : ["value"]]).FirstOrDefault(name => !members.ContainsKey(name)) is { } lacking
+        : ((string[])["resource", "field", .. removes ? (string[])[] : ["value"]])
+            .FirstOrDefault(name => !members.ContainsKey(name)) is { } lacking
             ? $"it lacks \"{lacking}\""
-        : Members[..4].FirstOrDefault(name => members.ContainsKey(name) && members[name]?.GetValueKind() != JsonValueKind.String) is { } other
+        : Members[..4].FirstOrDefault(
+            name => members.ContainsKey(name) && members[name]?.GetValueKind() != JsonValueKind.String) is { } other
             ? $"\"{other}\" must be a string{(other == "labels" ? ", such as \"region=north,size=big\"" : "")}"
         : null;
 
-    private static string? JsonOf(JsonObject members, string name) => members.ContainsKey(name) ? members[name]?.ToJsonString() ?? "null" : null;
+    private static string? JsonOf(JsonObject members, string name) =>
+        members.ContainsKey(name) ? members[name]?.ToJsonString() ?? "null" : null;
 }

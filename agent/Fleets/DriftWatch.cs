@@ -29,7 +29,8 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             .Select(static held => $"{held.Entry.Address} {held.Finding}")
             .Concat(fleet.Holdings.All.Where(static held => held.Own is [{ HidesChange: true }, ..]).Select(held =>
                 $"{held.Entry.Address} keeps its own {held.Own[0].Name}, which hides a change of the fleet. To take the change, run "
-                + $"'cheops replicants reset {held.Entry.Address}' at {parts.Site}. To keep the field, write it with only({parts.Site}) again"));
+                + $"'cheops replicants reset {held.Entry.Address}' at {parts.Site}. To keep the field, "
+                + $"write it with only({parts.Site}) again"));
 
     /// <summary>This site's own fields, for people; empty for none.</summary>
     public string OwnFields => fleet.Holdings.All.Where(static held => !held.Own.IsEmpty).ToList() is [var first, ..] all

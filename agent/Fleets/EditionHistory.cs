@@ -61,7 +61,9 @@ internal sealed class EditionHistory
             Keep([.. _notes.Where(one => told[0].Name.IsAfter(one.Name)), .. told]);
     }
 
-    /// <summary>Responds to <see cref="FleetCall.History"/>. The caller's last note is told again, since it may have become stable.</summary>
+    /// <summary>
+    /// Responds to <see cref="FleetCall.History"/>. The caller's last note is told again, since it may have become stable.
+    /// </summary>
     public ReadOnlyMemory<byte> Serve(EditionName known) => Write(_notes.Where(one => !known.IsAfter(one.Name)));
 
     private static ReadOnlyMemory<byte> Write(IEnumerable<EditionNote> notes) =>

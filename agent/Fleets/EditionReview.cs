@@ -12,7 +12,8 @@ internal sealed class EditionReview(FleetParts parts, Fleet fleet, Edition newes
     private bool? _workloadsDiffer;
 
     /// <summary>The overrides whose targets it drops or renames.</summary>
-    public List<Override> Dropped => field ??= newest.Overrides.IsEmpty ? [] : TargetsIn(parts, fleet, newest).DroppedSince(TargetsIn(parts, fleet, stable));
+    public List<Override> Dropped =>
+        field ??= newest.Overrides.IsEmpty ? [] : TargetsIn(parts, fleet, newest).DroppedSince(TargetsIn(parts, fleet, stable));
 
     /// <summary>Whether it brings or changes a workload, at any site.</summary>
     public bool WorkloadsDiffer => _workloadsDiffer ??= newest.Entries.Any(entry => entry.Is(EntryMarks.RollsOut) && Differs(entry.Address)

@@ -218,11 +218,12 @@ internal sealed class Fleet
                 $"{head.Author} has taken the fleet {Name} without having heard of its deletion. So that fleet is back, and any new fleet "
                 + $"of the name is lost. See 'cheops fleets {Name}'");
         }
-        else if (head.Generation == own.Generation && !own.IsDeleted && (own.Selector != head.Selector || !own.Settings.Says(head.Settings)))
+        else if (head.Generation == own.Generation && !own.IsDeleted
+            && (own.Selector != head.Selector || !own.Settings.Says(head.Settings)))
         {
             _parts.RaiseIncident(
-                $"{head.Author} has taken the fleet {Name} without its latest labels, settings or pins. Compare 'cheops fleets {Name}' with "
-                + "what you had set");
+                $"{head.Author} has taken the fleet {Name} without its latest labels, settings or pins. "
+                + $"Compare 'cheops fleets {Name}' with what you had set");
         }
     }
 

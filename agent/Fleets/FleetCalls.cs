@@ -38,7 +38,7 @@ internal sealed class FleetCalls(FleetSite site, FleetCommands commands)
         {
             FleetCall.Objects => new(fleet.Transfer.Serve(caller, ref request)),
             FleetCall.Reports => new(fleet.Reporter.ServeAsync(caller, Statement.ReadAll(ref request, StatementKind.Report))),
-            FleetCall.Awake when Parts.Trust.IsAdmin(caller) => new(Presence.Serve(Parts, fleet, request.Byte())),
+            FleetCall.Awake when Parts.Trust.IsAdmin(caller) => new(Presence.Serve(Parts, fleet.Head, request.Byte())),
             FleetCall.Status when fleet.Head.Author == Parts.Site =>
                 DescribeAsync(caller, fleet, proceeds: request.Byte() != 0, (FleetView)request.Byte()),
             FleetCall.Here when MayChange(caller, fleet) => new(ApiJson.Write(FleetInfos.Here(Parts, fleet, withQuotes: true))),

@@ -27,10 +27,12 @@ internal sealed class FleetChanges(FleetCommands commands)
         if (fleet.Head.Author == Parts.Site) return await RunHereAsync(fleet, verb, request);
 
         var author = fleet.Head.Author;
-        if (Parts.Links.IsEarlier(author)) throw new FleetException(422, $"{author}, the author of the fleet {name}, needs an upgrade for this");
+        if (Parts.Links.IsEarlier(author))
+            throw new FleetException(422, $"{author}, the author of the fleet {name}, needs an upgrade for this");
         var call = new EntryWriter().Text(name).Text(verb).Bytes(ApiJson.Write(request).Span);
         var (status, text) = Read(await Parts.Links.CallAsync(author, FleetCall.Command, call.Written));
-        if (status != 200) throw status == 0 ? new FleetException(503, $"{fleet.WhyNoAuthor}. The command may have been carried out") : new(status, text);
+        if (status != 200)
+            throw status == 0 ? new FleetException(503, $"{fleet.WhyNoAuthor}. The command may have been carried out") : new(status, text);
 
         // A person may go on here from what they are told.
         await commands.Site.News.AskAsync(author);
@@ -61,7 +63,8 @@ internal sealed class FleetChanges(FleetCommands commands)
 
     private FleetException NoFleet(string name, string verb) => new(
         404,
-        $"{Parts.Site} knows no fleet '{Printable.Line(name)}'{NearestName.Hint(name, [.. commands.Site.Living.Select(static one => one.Name)])}"
+        $"{Parts.Site} knows no fleet '{Printable.Line(name)}'"
+        + NearestName.Hint(name, [.. commands.Site.Living.Select(static one => one.Name)])
         + (verb is "set" or "override" or "pause" or "pin" && ScopeParser.IsName(name)
             ? $". To create it without a resource, run 'cheops fleets set {name} --service SERVICE --labels KEY=VALUE'"
             : ""));
@@ -79,7 +82,8 @@ internal sealed class FleetChanges(FleetCommands commands)
             throw new FleetException(503, $"other sites have a fleet {name} whose author was removed. Run 'cheops fleets take {name}'");
 
         var fleet = await commands.Site.FoundAsync(name, service, selector);
-        if (fleet.Author is null) throw new FleetException(409, $"{fleet.Head.Author} has just created the fleet {name}. Repeat the command");
+        if (fleet.Author is null)
+            throw new FleetException(409, $"{fleet.Head.Author} has just created the fleet {name}. Repeat the command");
         var response = await RunHereAsync(fleet, "set", request);
         response.Changes =
         [
@@ -121,7 +125,8 @@ internal sealed class FleetChanges(FleetCommands commands)
         if (named is not [var dropped])
         {
             throw named.Count > 1
-                ? new FleetException(422, $"several hooks have that name. Give one of {string.Join(", ", named.Select(static one => one.Address))}")
+                ? new FleetException(
+                    422, $"several hooks have that name. Give one of {string.Join(", ", named.Select(static one => one.Address))}")
                 : new(404, $"the fleet {author.Head.Name} keeps no hook '{Printable.Line(request.Hook ?? "")}'. "
                     + $"'cheops fleets {author.Head.Name}' lists them. Delete a Job that still exists with the fleet's scope first");
         }
@@ -130,7 +135,8 @@ internal sealed class FleetChanges(FleetCommands commands)
         var skipping = author.Waves.Sites(author.Head).Count(static site => !site.IsReady);
         return new()
         {
-            Changes = [$"the next edition drops {dropped.Address}. New sites skip it, and so may the {Plural.Of(skipping, "site")} not ready now"],
+            Changes = [$"the next edition drops {dropped.Address}. New sites skip it, "
+                + $"and so may the {Plural.Of(skipping, "site")} not ready now"],
             Sites = skipping,
         };
     }

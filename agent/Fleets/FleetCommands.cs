@@ -203,7 +203,8 @@ internal sealed class FleetCommands(FleetSite site)
 
     /// <summary>The fleets whose resources a site has, by what is known here.</summary>
     public IEnumerable<Fleet> FleetsAt(string at, string service) =>
-        site.Living.Where(fleet => (fleet.Matches(at) || fleet.Head.Author == at) && (service.Length == 0 || fleet.Head.Service == service));
+        site.Living.Where(
+            fleet => (fleet.Matches(at) || fleet.Head.Author == at) && (service.Length == 0 || fleet.Head.Service == service));
 
     private static T? Read<T>(ReadOnlyMemory<byte>? response)
         where T : ApiBody => response is { } json ? ApiJson.TryRead<T>(Encoding.UTF8.GetString(json.Span)) : null;

@@ -12,7 +12,8 @@ internal sealed class FleetDeletion(FleetParts parts, Author author)
     {
         var (draft, stable) = (author.Snapshot(), author.Review.Stable);
         return draft.Overrides.IsEmpty && !draft.Entries.Any(IsResource) && !author.IsUnsettled
-            && (author.Waves.Sites(author.Head).Count == 0 || (author is { HasUnsigned: false, Head.IsStable: true } && !stable.Entries.Any(IsResource)));
+            && (author.Waves.Sites(author.Head).Count == 0
+                || (author is { HasUnsigned: false, Head.IsStable: true } && !stable.Entries.Any(IsResource)));
     }
 
     /// <exception cref="FleetException">The request does not say what becomes of the resources, or a pin is in the way.</exception>
@@ -20,12 +21,14 @@ internal sealed class FleetDeletion(FleetParts parts, Author author)
     {
         var (head, isEmpty, draft) = (author.Head, IsEmpty(author), author.Snapshot());
         var sites = author.Waves.Sites(head).ConvertAll(static site => site.Name);
-        var resources = draft.Entries.Concat(author.Review.Stable.Entries).Where(IsResource).DistinctBy(static entry => entry.Address).ToList();
+        var resources = draft.Entries.Concat(author.Review.Stable.Entries).Where(IsResource).DistinctBy(static entry => entry.Address)
+            .ToList();
         var where = $"at {Plural.Of(sites.Count, "site")} and at {parts.Site}";
         if (request.Resources is not (FleetChangeRequest.Keep or FleetChangeRequest.Remove) && (request.Resources is not null || !isEmpty))
         {
             throw new FleetException(
-                422, $"the fleet {head.Name} has {Plural.Of(resources.Count, "resource")} and {Plural.Of(draft.Overrides.Length, "override")}. "
+                422, $"the fleet {head.Name} has {Plural.Of(resources.Count, "resource")} and "
+                    + $"{Plural.Of(draft.Overrides.Length, "override")}. "
                     + $"Add --keep to leave the resources {where}, or --remove to delete them there");
         }
 
@@ -34,7 +37,8 @@ internal sealed class FleetDeletion(FleetParts parts, Author author)
         if (removes && !isEmpty && sites.FindAll(head.Settings.IsPinned) is [_, ..] pinned)
         {
             throw new FleetException(
-                409, $"the removal would reach pinned sites too ({SettingCommands.Some(pinned)}). Run 'cheops fleets unpin {head.Name} SITE' first");
+                409, $"the removal would reach pinned sites too ({SettingCommands.Some(pinned)}). "
+                    + $"Run 'cheops fleets unpin {head.Name} SITE' first");
         }
 
         var lasting = resources.Count(static entry => entry.Is(EntryMarks.Lasting));

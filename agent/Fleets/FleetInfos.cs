@@ -49,7 +49,8 @@ internal static class FleetInfos
         }
 
         if (head.Halt is Halt.Failures && Rollout.FailedWave(head, sites) is { } failed) info.Reason = WhyHalted(head, failed);
-        if (head.Halt is Halt.Targets or Halt.Deletions && author.Review.Dropped is [_, ..] dropped) info.Reason = WhyDropped(head, dropped);
+        if (head.Halt is Halt.Targets or Halt.Deletions && author.Review.Dropped is [_, ..] dropped)
+            info.Reason = WhyDropped(head, dropped);
         if (author.WhyHeld is { } held) (info.State, info.Reason) = (FleetInfo.Held, held);
         else if (hasUnsigned && !author.AwaitsRollout) (info.State, info.Reason) = (FleetInfo.Writing, "");
         else if (info.State == FleetInfo.Rolling) AddProgress(info, author, sites, hasUnsigned);
@@ -114,7 +115,8 @@ internal static class FleetInfos
         }
         else if (wave.Exists(static site => site is { State: FollowState.NotHeard, Excuse: Excuse.OutsideWindow }))
         {
-            (info.State, info.Reason) = (FleetInfo.Scheduled, $"{NameOf(head.Wave)} goes on when a site's window opens ({head.Settings.Window})");
+            (info.State, info.Reason) =
+                (FleetInfo.Scheduled, $"{NameOf(head.Wave)} goes on when a site's window opens ({head.Settings.Window})");
         }
         else
         {
@@ -126,19 +128,21 @@ internal static class FleetInfos
     }
 
     private static string WhyDropped(Head head, List<Override> dropped) =>
-        $"the edition {(head.Halt == Halt.Deletions ? "deletes most of the fleet's resources, and " : "")}drops or renames the target of the "
-        + $"override of {Printable.Line(dropped[0].Key.ToString())}{(dropped.Count > 1 ? $" (and {dropped.Count - 1} more)" : "")}. "
+        $"the edition {(head.Halt == Halt.Deletions ? "deletes most of the fleet's resources, and " : "")}drops or renames the target "
+        + $"of the override of {Printable.Line(dropped[0].Key.ToString())}{(dropped.Count > 1 ? $" (and {dropped.Count - 1} more)" : "")}. "
         + $"Correct the overrides with 'cheops fleets override {head.Name}'. {Advice(head)}";
 
     private static string WhyHalted(Head head, int failedWave) => head.Halt switch
     {
-        Halt.None => head is { Settings.IsPaused: true, IsStable: false } ? $"the fleet is paused. Run 'cheops fleets resume {head.Name}'" : "",
+        Halt.None =>
+            head is { Settings.IsPaused: true, IsStable: false } ? $"the fleet is paused. Run 'cheops fleets resume {head.Name}'" : "",
         Halt.Failures =>
             $"too many sites of {NameOf(failedWave)} have failed. Fix the cause with another write, or roll back. {Advice(head)}",
         Halt.Deletions => $"the edition deletes most of the fleet's resources. {Advice(head)}",
         Halt.Targets => $"the edition drops or renames the target of an override. {Advice(head)}",
         Halt.Stolen =>
-            $"a stolen site has written the fleet. Review and correct its resources, overrides and settings at {head.Author}. {Advice(head)}",
+            $"a stolen site has written the fleet. Review and correct its resources, overrides and settings at {head.Author}. "
+                + Advice(head),
         _ => $"{head.Author} has taken the fleet before the edition was stable. Any write starts a new edition. {Advice(head)}",
     };
 

@@ -190,7 +190,8 @@ internal sealed class FleetSite
     private void RequireRoom()
     {
         if (_fleets.Count >= FleetsMax)
-            throw new FleetException(422, $"a mesh has at most {FleetsMax} names of fleets: use an existing fleet, or a deleted one's name");
+            throw new FleetException(
+                422, $"a mesh has at most {FleetsMax} names of fleets: use an existing fleet, or a deleted one's name");
     }
 
     // Of two foundings the earlier wins.

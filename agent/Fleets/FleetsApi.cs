@@ -13,7 +13,8 @@ namespace Cheops.Agent.Fleets;
 internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetCommands?> open) : IApiSection
 {
     /// <summary>
-    /// GET lists the fleets. Below a name, GET asks the author, or the site of <c>?site=</c>; <c>?view=all</c> names all sites and editions.
+    /// GET lists the fleets. Below a name, GET asks the author, or the site of <c>?site=</c>; <c>?view=all</c> names all sites and
+    /// editions.
     /// GET of <c>/overrides</c> lists those. <c>/proceed</c> and <c>/take</c> take POST, and so do <c>/set</c>, <c>/pause</c>,
     /// <c>/resume</c>, <c>/pin</c>, <c>/unpin</c>, <c>/override</c>, <c>/drop-hook</c> and <c>/delete</c>, with a JSON body.
     /// </summary>
@@ -35,7 +36,8 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
                 ? request.Path[FleetsPath.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries)
             : ["", ""];
         if (below is not (null or [] or [_]) && (below is not [_, var last] || !Below.Contains(last)))
-            return ApiAnswer.Failure(trust.Site, 404, "not-found", "The path does not exist", $"{FleetsPath}/NAME has /{string.Join(", /", Below)}");
+            return ApiAnswer.Failure(
+                trust.Site, 404, "not-found", "The path does not exist", $"{FleetsPath}/NAME has /{string.Join(", /", Below)}");
 
         var isRead = below is [] or [_] or [_, "overrides"];
         if (isRead ? request.Method is not (HttpMethod.Get or HttpMethod.Head) : request.Method != HttpMethod.Post)
@@ -62,7 +64,8 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         if (below is [])
         {
             var all = new List<FleetInfo>();
-            foreach (var fleet in commands?.Site.All ?? []) all.Add(await FleetInfos.OfAsync(commands!.Site.Parts, fleet, FleetView.Polled));
+            foreach (var fleet in commands?.Site.All ?? [])
+                all.Add(await FleetInfos.OfAsync(commands!.Site.Parts, fleet, FleetView.Polled));
             return new FleetsResponse { Site = trust.Site, Fleets = [.. all.Where(static one => one.State != FleetInfo.Deleted)] };
         }
 
@@ -70,7 +73,12 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
                 404, $"{trust.Site} is linked to no other site, so it has no fleets. "
                     + "If it has lost its disk, invite it again, or restore its backup");
         var (name, at) = (Uri.UnescapeDataString(below[0]), request.Query.GetValueOrDefault("site", ""));
-        var view = request.Query.GetValueOrDefault("view") switch { "all" => FleetView.Whole, "polled" => FleetView.Polled, _ => FleetView.Summary };
+        var view = request.Query.GetValueOrDefault("view") switch
+        {
+            "all" => FleetView.Whole,
+            "polled" => FleetView.Polled,
+            _ => FleetView.Summary,
+        };
         return below switch
         {
             [_, "take"] => await commands.TakeAsync(name),

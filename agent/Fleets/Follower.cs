@@ -150,7 +150,8 @@ internal sealed class Follower
         Workloads.Review();
         var (result, hasFollowed) = (await _steps.SettleBegunAsync(Edition.Empty), Progress.State != FollowState.NotHeard);
         if (result.State == StepState.Done)
-            result = await new FollowPass(_parts, _fleet, _steps, static _ => Task.FromResult<string?>(null)).RunAsync(_fleet.Ending.Steps(head), null);
+            result = await new FollowPass(_parts, _fleet, _steps, static _ => Task.FromResult<string?>(null))
+                .RunAsync(_fleet.Ending.Steps(head), null);
         if (result.State == StepState.Done)
         {
             Set(FollowProgress.None);

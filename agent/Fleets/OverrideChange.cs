@@ -11,7 +11,9 @@ using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Fleets;
 
-/// <summary>Carries out <c>cheops fleets override</c> at the author, in the fleet's turn. It takes all overrides of a request, or none.</summary>
+/// <summary>
+/// Carries out <c>cheops fleets override</c> at the author, in the fleet's turn. It takes all overrides of a request, or none.
+/// </summary>
 internal sealed class OverrideChange(FleetParts parts, Author author)
 {
     /// <summary>Most overrides that a response names one by one, and most warnings.</summary>
@@ -66,7 +68,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         var changes = all.DistinctBy(static one => one.Key).Where(author.Draft.IsChangedBy).ToList();
         if (changes.Count == 0) return new() { Changes = ["nothing changes: the fleet has these overrides already"] };
         var keys = changes.Select(static one => one.Key).ToHashSet();
-        List<Override> after = [.. author.Draft.Overrides.Values.Where(one => !keys.Contains(one.Key)), .. changes.Where(static one => one.Value.Length > 0)];
+        List<Override> after =
+            [.. author.Draft.Overrides.Values.Where(one => !keys.Contains(one.Key)), .. changes.Where(static one => one.Value.Length > 0)];
         if (after.Count > Override.CountMax || after.Sum(static one => (long)one.Size) > Override.TotalSizeMax)
             throw new FleetException(422, $"a fleet has at most {Override.CountMax} overrides, of {Override.TotalSizeMax} bytes together");
 
@@ -74,7 +77,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         var isReturn = !author.Head.IsStable
             && addresses.Exists(address => !author.Review.HasStableOverrides(address, author.Review.Newest.Overrides)
                 && author.Review.HasStableOverrides(address, after));
-        author.Amend(DraftChange.Of(DraftChangeKind.Overrides, "") with { Overrides = [.. changes], IsReturn = isReturn }, request.User ?? "");
+        author.Amend(
+            DraftChange.Of(DraftChangeKind.Overrides, "") with { Overrides = [.. changes], IsReturn = isReturn }, request.User ?? "");
         return Describe(changes, after.ToLookup(static one => one.Key.Address), addresses);
     }
 
@@ -88,7 +92,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
                        let refusal = SiteValues.Of(own, _draft.DocumentAt(address), site.Key, site.Value).Refusal
                        where refusal is not null
                        select (Site: site.Key, Refusal: refusal)).DistinctBy(static one => one.Site).ToList();
-        if (failing is [var first, ..]) _warnings.Insert(0, $"{Plural.Of(failing.Count, "site")} will fail. At {first.Site}, {first.Refusal}");
+        if (failing is [var first, ..])
+            _warnings.Insert(0, $"{Plural.Of(failing.Count, "site")} will fail. At {first.Site}, {first.Refusal}");
         if (author.AwaitsRollout) _warnings.Insert(0, FleetInfos.WhyWritesWait(author.Head));
 
         var warnings = _warnings.Distinct().ToList();
@@ -97,7 +102,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         {
             Changes =
             [
-                .. changes.Take(NamedMax).Select(static one => $"{one.Key} {(one.Value.Length > 0 ? "is overridden" : "is no longer overridden")}"),
+                .. changes.Take(NamedMax)
+                    .Select(static one => $"{one.Key} {(one.Value.Length > 0 ? "is overridden" : "is no longer overridden")}"),
                 $"{Plural.Of(set, "override")} set and {removed} removed, for {Plural.Of(reached.Count, "site")} now. "
                     + $"The sites follow in waves: see 'cheops fleets {author.Head.Name} --wait'",
             ],
@@ -133,7 +139,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
                 .Select(static one => new Override(one, "")),
         ];
         return found.Count > 0 ? found : throw new FleetException(
-            404, $"the fleet has no override of {Printable.Line(key.Field.Length > 0 ? key.ToString() : $"{key.Address} for {key.Sites}")}. "
+            404, "the fleet has no override of "
+                + $"{Printable.Line(key.Field.Length > 0 ? key.ToString() : $"{key.Address} for {key.Sites}")}. "
                 + $"'cheops fleets override {author.Head.Name}' lists them");
     }
 
@@ -185,7 +192,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         if (placeholders.Unknown is { } unknown)
             throw Mistake($"{unknown} is neither ${{site}} nor ${{labels.KEY}}. For the text itself, write ${unknown}");
         if (path.WhyUnfit(value) is { } unfit) throw Mistake(unfit);
-        if (isEncoded && value is not null && value.GetValueKind() != JsonValueKind.String) throw Mistake($"the value of {key.Field} must be a string");
+        if (isEncoded && value is not null && value.GetValueKind() != JsonValueKind.String)
+            throw Mistake($"the value of {key.Field} must be a string");
         if (key.Site == parts.Site) _warnings.Add($"{key.Site} is the author, and its replica gets no override");
         else if (key.Site.Length > 0 && !_sites.ContainsKey(key.Site))
             _warnings.Add($"{key.Site} is no site of the fleet yet{NearestName.Hint(key.Site, [.. _sites.Keys])}");
@@ -200,7 +208,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
     // A position means another element as soon as the list changes, so the override keeps the value that tells.
     private string ReplacedBy(OverrideInfo asked, OverrideKey key, OverridePath path)
     {
-        if (!path.HasPosition) return asked.Replaces is null ? "" : throw Mistake("only a field with a position takes the value that it replaces");
+        if (!path.HasPosition)
+            return asked.Replaces is null ? "" : throw Mistake("only a field with a position takes the value that it replaces");
         if (asked.Replaces is { } json) return JsonOf(json, "the replaced value")?.ToJsonString() ?? "null";
         return _draft.DocumentAt(key.Address) is { } document && path.Find(document, out var present, out _) == TargetState.Present
             ? present!.ToJsonString()
@@ -214,21 +223,25 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         var (address, field) = (made.Key.Address, made.Key.Field);
         if (_draft.EntryAt(address) is not { } entry)
         {
-            var hint = NearestName.Hint(address, [.. _draft.Edition.Entries.Select(static one => one.Address).Where(one => one != address)]);
+            var hint =
+                NearestName.Hint(address, [.. _draft.Edition.Entries.Select(static one => one.Address).Where(one => one != address)]);
             _warnings.Add($"the fleet has no resource {address} yet, so the override waits for it{hint}");
             return;
         }
 
         if (entry.Is(EntryMarks.Record)) throw Mistake($"{address} is the record of a release, which must be the same at all sites");
         if (_draft.DocumentAt(address) is not { } document) throw Mistake($"{address} is no JSON document, so it has no fields");
-        if (EditionReview.FactsOf(parts, author.Fleet, entry)?.NameField is [_, ..] name && path.Members.AsSpan().CommonPrefixLength(name) == path.Depth)
+        if (EditionReview.FactsOf(parts, author.Fleet, entry)?.NameField is [_, ..] name
+            && path.Members.AsSpan().CommonPrefixLength(name) == path.Depth)
             throw Mistake($"{field} names the resource, and a resource has one path at all sites");
 
         var state = _draft.StateOf(made);
         if (state == TargetState.Lost)
-            throw Mistake($"{address} has no place for {field}: an element is missing or ambiguous, or has another value than the replaced one");
+            throw Mistake(
+                $"{address} has no place for {field}: an element is missing or ambiguous, or has another value than the replaced one");
         if (state == TargetState.Absent) _warnings.Add($"{address} has no {field}, so the sites add that field");
-        else if (path.Find(document, out var present, out _) == TargetState.Present && value is not null && KindOf(present!) != KindOf(value))
+        else if (path.Find(document, out var present, out _) == TargetState.Present && value is not null
+            && KindOf(present!) != KindOf(value))
             _warnings.Add($"{field} of {address} is {KindOf(present!)}, and the override makes it {KindOf(value)}");
     }
 

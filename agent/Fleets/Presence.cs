@@ -22,15 +22,16 @@ internal sealed class Presence(FleetParts parts)
     private sealed record Heard(HashSet<string> Sites, long At, (EditionName Edition, int Wave, Halt Halt) Stage);
 
     /// <summary>The neighbours, and the sites that those have last said to hear.</summary>
-    public HashSet<string> Awake => [.. Neighbours, .. _heard.Values.SelectMany(static one => one.Sites)];
-
-    private IEnumerable<string> Neighbours => parts.Links.Neighbours.Where(static one => !one.IsSick).Select(static one => one.Name);
+    public HashSet<string> Awake => [.. NeighboursOf(parts), .. _heard.Values.SelectMany(static one => one.Sites)];
 
     /// <summary>Responds to <see cref="FleetCall.Awake"/>.</summary>
-    public static ReadOnlyMemory<byte> Serve(FleetParts parts, Fleet fleet, int wave) => Packing.Pack(new EntryWriter().Texts(
-        [.. new Presence(parts).Neighbours.Where(site => Head.WaveOf(parts.Labels.Of(site)) == wave
-            && fleet.Head switch { { IsDeleted: true, End: { } end } => end.Selector.Matches(parts.Labels.Of(site)), _ => fleet.Matches(site) })])
-        .Written.Span);
+    public static ReadOnlyMemory<byte> Serve(FleetParts parts, Head head, int wave)
+    {
+        var selector = head.IsDeleted ? head.End!.Selector : head.Selector;
+        var sites = NeighboursOf(parts)
+            .Where(site => parts.Labels.Of(site) is var labels && Head.WaveOf(labels) == wave && selector.Matches(labels));
+        return Packing.Pack(new EntryWriter().Texts([.. sites]).Written.Span);
+    }
 
     /// <summary>Asks for each wave with some sites, unless a recent response is at hand.</summary>
     /// <returns>The new <see cref="Awake"/>.</returns>
@@ -40,7 +41,7 @@ internal sealed class Presence(FleetParts parts)
         foreach (var wave in sites.GroupBy(static site => site.Wave))
         {
             if (_heard.TryGetValue(wave.Key, out var known) && known.Stage == stage && !parts.HasPassed(known.At, ageMaxMs)) continue;
-            var (heard, missed) = (new HashSet<string>(), wave.Select(static site => site.Name).Except(Neighbours).ToList());
+            var (heard, missed) = (new HashSet<string>(), wave.Select(static site => site.Name).Except(NeighboursOf(parts)).ToList());
             var request = new EntryWriter().Text(head.Name).Byte((byte)wave.Key).Written;
             foreach (var asked in parts.Links.Neighbours.Select(static one => one.Name).Order(StringComparer.Ordinal).Chunk(AskedAtOnceMax))
             {
@@ -54,6 +55,9 @@ internal sealed class Presence(FleetParts parts)
 
         return Awake;
     }
+
+    private static IEnumerable<string> NeighboursOf(FleetParts parts) =>
+        parts.Links.Neighbours.Where(static one => !one.IsSick).Select(static one => one.Name);
 
     private static string[] NamesIn(ReadOnlyMemory<byte>? response) =>
         new EntryReader(Packing.Unpack(response.GetValueOrDefault().Span, Bounds.MembersMax * (Bounds.SiteNameLengthMax + 8)) ?? default)

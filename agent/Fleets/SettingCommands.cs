@@ -71,10 +71,12 @@ internal sealed class SettingCommands(FleetParts parts, Author author)
 
         var next = before with { Selector = selector, Settings = Of(before.Settings, request) };
         var (was, now, sites) = (Describe(before.Settings), Describe(next.Settings), Matching(next));
+        Setting[] settings =
+            [new("soak", was.Soak, now.Soak), new("at once", was.AtOnce, now.AtOnce), new("window", was.Window, now.Window)];
         List<string> changes =
         [
             .. selector == before.Selector ? [] : LabelChanges(before, next),
-            .. from one in (Setting[])[new("soak", was.Soak, now.Soak), new("at once", was.AtOnce, now.AtOnce), new("window", was.Window, now.Window)]
+            .. from one in settings
                where one.Before != one.After
                select $"{one.Name}: {one.After} instead of {one.Before}, for {Plural.Of(sites.Count, "site")}",
         ];
@@ -96,7 +98,8 @@ internal sealed class SettingCommands(FleetParts parts, Author author)
     {
         if (Head.Settings.IsPaused == pauses)
             return new() { Changes = [$"nothing changes: the fleet {Head.Name} is {(pauses ? "paused already" : "not paused")}"] };
-        author.Publish(Head with { Settings = Head.Settings with { IsPaused = pauses }, OpenedUnixMs = Head.Wave == 0 ? 0 : parts.NowUnixMs });
+        author.Publish(
+            Head with { Settings = Head.Settings with { IsPaused = pauses }, OpenedUnixMs = Head.Wave == 0 ? 0 : parts.NowUnixMs });
 
         var sites = author.Waves.Sites(Head);
         var (lacking, edition) = (sites.Count(static site => site.State == FollowState.NotHeard), Head.Newest.Number);
@@ -105,9 +108,14 @@ internal sealed class SettingCommands(FleetParts parts, Author author)
             (true, true) => $"{Plural.Of(sites.Count, "site")} will begin no new edition",
             (true, false) => $"{lacking} of {Plural.Of(sites.Count, "site")} will not begin edition {edition}, or a later one",
             (false, true) => $"{Plural.Of(sites.Count, "site")} will follow new editions",
-            _ => $"edition {edition} {(Head.Halt == Halt.None ? "goes on" : "is still halted")} for {lacking} of {Plural.Of(sites.Count, "site")}",
+            _ => $"edition {edition} {(Head.Halt == Halt.None ? "goes on" : "is still halted")} for {lacking} of "
+                + $"{Plural.Of(sites.Count, "site")}",
         };
-        return new() { Changes = [$"the fleet {Head.Name} is {(pauses ? "paused" : "resumed")}: {effect}"], Sites = Head.IsStable ? sites.Count : lacking };
+        return new()
+        {
+            Changes = [$"the fleet {Head.Name} is {(pauses ? "paused" : "resumed")}: {effect}"],
+            Sites = Head.IsStable ? sites.Count : lacking,
+        };
     }
 
     /// <exception cref="FleetException">A site cannot be pinned.</exception>
@@ -127,13 +135,14 @@ internal sealed class SettingCommands(FleetParts parts, Author author)
         if (pins && kept.Count + names.Count > FleetSettings.PinsMax) kept = [.. kept.Intersect(parts.Trust.Members.Select(Entry.NameOf))];
         kept = pins ? [.. kept, .. names] : [.. kept.Except(names)];
         if (kept.Count > FleetSettings.PinsMax)
-            throw new FleetException(422, $"a fleet has at most {FleetSettings.PinsMax} pinned sites. Pause it, or leave sites out by a label");
+            throw new FleetException(
+                422, $"a fleet has at most {FleetSettings.PinsMax} pinned sites. Pause it, or leave sites out by a label");
 
         author.Publish(Head with { Settings = Head.Settings with { Pins = [.. kept] } });
         return new()
         {
             Changes = [.. changed.Select(site => pins ? $"{site} is pinned {Position(site)}" : $"{site} follows the fleet again")
-                .Append($"{Plural.Of(changed.Count, "site")} {(pins ? "pinned" : "unpinned")}; the fleet has {Plural.Of(kept.Count, "pin")}")],
+                .Append($"{Plural.Of(changed.Count, "site")} changed; the fleet has {Plural.Of(kept.Count, "pin")}")],
             Sites = changed.Count,
         };
     }
@@ -146,7 +155,8 @@ internal sealed class SettingCommands(FleetParts parts, Author author)
         "none" or "0" => 0,
         [.. var digits, ('s' or 'm' or 'h' or 'd') and var unit]
             when int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-            && number * unit switch { 's' => 1L, 'm' => 60, 'h' => 3_600, _ => 86_400 } is <= SoakMaxSeconds and var seconds => (int)seconds,
+            && number * unit switch { 's' => 1L, 'm' => 60, 'h' => 3_600, _ => 86_400 } is <= SoakMaxSeconds and var seconds =>
+                (int)seconds,
         _ => throw new FleetException(422, "a soak is a number and s, m, h or d, such as 10m, up to 31d. Or it is auto, or none"),
     };
 
@@ -170,7 +180,8 @@ internal sealed class SettingCommands(FleetParts parts, Author author)
     {
         var (was, now) = (Matching(before), Matching(next));
         yield return $"labels: {next.Selector} instead of {before.Selector}, which {Plural.Of(now.Count, "site")} match";
-        if (now.Except(was).ToList() is [_, ..] added) yield return $"the fleet's resources go to {Plural.Of(added.Count, "more site")}: {Some(added)}";
+        if (now.Except(was).ToList() is [_, ..] added)
+            yield return $"the fleet's resources go to {Plural.Of(added.Count, "more site")}: {Some(added)}";
         if (was.Except(now).ToList() is [_, ..] left)
             yield return $"the resources stay as their own at {Plural.Of(left.Count, "site")} that no longer match: {Some(left)}";
     }

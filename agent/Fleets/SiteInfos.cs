@@ -27,7 +27,8 @@ internal sealed class SiteInfos(Head head, List<WaveSite> sites, HashSet<string>
     public void AddTo(FleetInfo info)
     {
         var shown = sites.ConvertAll(Shown);
-        info.Waves = [.. shown.GroupBy(static site => site.Wave).OrderBy(static wave => wave.Key).Select(wave => WaveOf(wave.Key, [.. wave]))];
+        info.Waves =
+            [.. shown.GroupBy(static site => site.Wave).OrderBy(static wave => wave.Key).Select(wave => WaveOf(wave.Key, [.. wave]))];
         info.Sites = isWhole ? [.. shown.Select(Describe)] :
         [
             .. shown.Where(NeedsAttention).OrderByDescending(static site => site.State).ThenBy(static site => site.Wave)
@@ -40,7 +41,8 @@ internal sealed class SiteInfos(Head head, List<WaveSite> sites, HashSet<string>
             .Concat(isWhole ? history.Select(static note => note.Name) : []).Distinct();
         info.Editions =
         [
-            .. names.OrderByDescending(static name => (name.Epoch.Count, name.Epoch.Tie, name.Stamp)).Select(name => EditionOf(name, [.. byEdition[name]])),
+            .. names.OrderByDescending(static name => (name.Epoch.Count, name.Epoch.Tie, name.Stamp))
+                .Select(name => EditionOf(name, [.. byEdition[name]])),
         ];
     }
 

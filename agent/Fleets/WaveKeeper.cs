@@ -26,7 +26,8 @@ internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files
     public bool StandsStill { get; private set; }
 
     /// <summary>What is left of the open wave's soak; null while it does not soak.</summary>
-    public TimeSpan? SoakLeft => _soak is { LengthMs: > 0 } soak ? TimeSpan.FromMilliseconds(soak.LengthMs) - parts.Time.GetElapsedTime(soak.Since) : null;
+    public TimeSpan? SoakLeft =>
+        _soak is { LengthMs: > 0 } soak ? TimeSpan.FromMilliseconds(soak.LengthMs) - parts.Time.GetElapsedTime(soak.Since) : null;
 
     /// <summary>The matching sites but the author, by their names. One without an instance reports nothing, and is left out.</summary>
     public List<WaveSite> Sites(Head head)

@@ -42,7 +42,8 @@ internal sealed class WorkloadWatch(FleetParts parts, Fleet fleet)
         {
             lock (_gate)
             {
-                return [.. Watched.Where(held => _seen[held.Id].Trouble is not null).Select(held => $"{held.Entry.Address}: {_seen[held.Id].Trouble}")];
+                return [.. Watched.Where(held => _seen[held.Id].Trouble is not null)
+                    .Select(held => $"{held.Entry.Address}: {_seen[held.Id].Trouble}")];
             }
         }
     }

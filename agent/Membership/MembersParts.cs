@@ -85,12 +85,15 @@ internal sealed class MembersParts
 
     public Func<string, Labels> LabelsOf { get; init; } = static _ => Labels.None;
 
-    /// <summary>Gives a box its invitation's labels. Waves and overrides go by labels, so the loss of a predecessor's is an incident.</summary>
+    /// <summary>
+    /// Gives a box its invitation's labels. Waves and overrides go by labels, so the loss of a predecessor's is an incident.
+    /// </summary>
     public void LabelNewBox(string site, Labels labels)
     {
         var lost = string.Join(',', LabelsOf(site).Pairs.Except(labels.Pairs));
         Label(site, labels);
         if (lost.Length > 0)
-            RaiseIncident($"the new box of {site} lacks its predecessor's labels {lost}. To give it those, run 'cheops sites label {site} {lost}'");
+            RaiseIncident(
+                $"the new box of {site} lacks its predecessor's labels {lost}. To give it those, run 'cheops sites label {site} {lost}'");
     }
 }

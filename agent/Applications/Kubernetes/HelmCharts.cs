@@ -21,10 +21,13 @@ internal static class HelmCharts
             return role.State == ReleaseState.Deployed ? InRecord(JsonTree.TextOf(JsonTree.At(resource, ["data", "release"]))) : "";
 
         // The label is NAME-VERSION. The members of a release have their subcharts' there.
-        var label = role is { MemberOf: null, IsHook: false } ? JsonTree.TextOf(JsonTree.At(resource, ["metadata", "labels", "helm.sh/chart"])) : "";
-        var at = Enumerable.Range(1, Math.Max(0, label.Length - 2))
-            .FirstOrDefault(at => label[at] == '-' && label[(at + 1)..].TrimStart('v').Split('.') is [[_, ..] major, _, ..] && major.All(char.IsAsciiDigit));
+        var label = role is { MemberOf: null, IsHook: false }
+            ? JsonTree.TextOf(JsonTree.At(resource, ["metadata", "labels", "helm.sh/chart"]))
+            : "";
+        var at = Enumerable.Range(0, label.Length).FirstOrDefault(at => label[at] == '-' && IsVersion(label[(at + 1)..]));
         return at == 0 ? label : $"{label[..at]} {label[(at + 1)..]}";
+
+        static bool IsVersion(string text) => text.TrimStart('v').Split('.') is [[_, ..] major, _, ..] && major.All(char.IsAsciiDigit);
     }
 
     // Helm packs the release with gzip and Base64. A Secret adds Base64 once more.
@@ -53,7 +56,8 @@ internal static class HelmCharts
         {
             if (reader.CurrentDepth is < 1 or > 3) continue;
             if (reader.TokenType == JsonTokenType.PropertyName) names[reader.CurrentDepth] = reader.GetString();
-            if (reader is not { TokenType: JsonTokenType.String, CurrentDepth: 3 } || names is not [_, "chart", "metadata", var member]) continue;
+            if (reader is not { TokenType: JsonTokenType.String, CurrentDepth: 3 } || names is not [_, "chart", "metadata", var member])
+                continue;
             if (member == "name") name = reader.GetString()!;
             else if (member == "version") return $"{name} {reader.GetString()}";
         }

@@ -21,7 +21,8 @@ internal static class HelmReleases
     public static string? ReleaseAt(string itemPath) => RecordAt(itemPath) is var (space, release, _) ? $"{space}/{release}" : null;
 
     /// <summary>Whether a hook's event is one of an install, an upgrade or a rollback.</summary>
-    public static bool IsOfInstall(string hook) => hook.ToUpperInvariant().Split('-') is ["PRE" or "POST", "INSTALL" or "UPGRADE" or "ROLLBACK"];
+    public static bool IsOfInstall(string hook) =>
+        hook.ToUpperInvariant().Split('-') is ["PRE" or "POST", "INSTALL" or "UPGRADE" or "ROLLBACK"];
 
     /// <summary>Tells Helm's records and hooks. A hook does not name its release.</summary>
     public static ReleaseRole RoleOf(string itemPath, JsonObject resource)
@@ -53,7 +54,8 @@ internal static class HelmReleases
 
     private static (string Space, string Release, string Revision)? RecordAt(string itemPath) =>
         itemPath.Split('/') is [.., "namespaces", var space, "secrets" or "configmaps", var name]
-        && name.StartsWith(Prefix, StringComparison.Ordinal) && name.LastIndexOf(".v", StringComparison.Ordinal) is var end && end > Prefix.Length
+        && name.StartsWith(Prefix, StringComparison.Ordinal) && name.LastIndexOf(".v", StringComparison.Ordinal) is var end
+        && end > Prefix.Length
             ? (space, name[Prefix.Length..end], name[(end + 2)..])
             : null;
 

@@ -46,7 +46,8 @@ internal static class KubernetesReadiness
     }
 
     private static bool IsFalse(JsonObject status, string type) =>
-        (status["conditions"] as JsonArray ?? []).OfType<JsonObject>().Any(one => Text(one, "type") == type && Text(one, "status") == "False");
+        (status["conditions"] as JsonArray ?? []).OfType<JsonObject>()
+            .Any(one => Text(one, "type") == type && Text(one, "status") == "False");
 
     private static string? LackOfPods(string kind, JsonObject resource, JsonObject status)
     {

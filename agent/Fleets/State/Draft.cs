@@ -145,7 +145,8 @@ internal sealed class Draft
 
     // A hook of Helm that no release is pending for comes from a tool that renders charts itself, as Argo CD does.
     private Entry AsHook(Entry entry, Entry? known) =>
-        known is { IsSyncHook: true } ? entry with { Marks = entry.Marks | EntryMarks.Hook, Release = known.Release, Revision = known.Revision }
+        known is { IsSyncHook: true }
+            ? entry with { Marks = entry.Marks | EntryMarks.Hook, Release = known.Release, Revision = known.Revision }
         : entry.Is(EntryMarks.Hook) && HoldOfHook(entry)?.Record is { } record
             ? entry with { Release = record.Release, Revision = record.Revision }
         : entry.IsSyncHook && known is null && !IsInstalling ? entry with { Marks = entry.Marks | EntryMarks.Hook }

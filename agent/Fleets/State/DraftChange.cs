@@ -60,9 +60,12 @@ internal sealed record DraftChange(DraftChangeKind Kind, Entry Entry)
             Release = (ReleaseState)reader.Byte(),
         };
         if (reader.IsWhole) return change;
-        var (user, chart, isReturn) = (reader.Text(4 * EditionNote.TextLengthMax), reader.Text(4 * EditionNote.TextLengthMax), reader.Byte());
+        var (user, chart, isReturn) =
+            (reader.Text(4 * EditionNote.TextLengthMax), reader.Text(4 * EditionNote.TextLengthMax), reader.Byte());
         var overrides = ImmutableArray.CreateBuilder<Override>();
         while (!reader.Failed && !reader.IsWhole) overrides.Add(Override.Read(ref reader));
-        return reader.Failed ? null : change with { User = user, Chart = chart, IsReturn = isReturn != 0, Overrides = overrides.ToImmutable() };
+        return reader.Failed
+            ? null
+            : change with { User = user, Chart = chart, IsReturn = isReturn != 0, Overrides = overrides.ToImmutable() };
     }
 }

@@ -23,7 +23,8 @@ internal static class EditionFormat
                 .Select(static run => Part(OfDeletions, [.. run], static (to, one) => Write(to.Number(one.Id), one.At))),
             .. edition.Ancestry.GroupBy(static one => (int)(one.Place >> 10)).Select(static run => Part(OfAncestry, [.. run], Write)),
             .. edition.Overrides.GroupBy(one => (int)((ulong)Entry.NameOf(one.Key.ToString()) % BucketsFor(edition.Overrides.Length)))
-                .OrderBy(static bucket => bucket.Key).Select(static bucket => Part(OfOverrides, [.. bucket], static (to, one) => one.Write(to))),
+                .OrderBy(static bucket => bucket.Key)
+                .Select(static bucket => Part(OfOverrides, [.. bucket], static (to, one) => one.Write(to))),
             .. edition.IsGated ? [Part<WritePlace>(OfGate, [], Write)] : (byte[][])[],
         ];
         var root = new EntryWriter().Byte(Version).Small(parts.Count);

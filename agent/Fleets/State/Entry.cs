@@ -46,7 +46,8 @@ internal sealed record Entry(string Address, ObjectHash Content, EntryMarks Mark
     public const int NeedsMax = 256;
 
     /// <summary>
-    /// What the <see cref="Release"/> of a sync hook begins with. Each name of a hook is a release of its own, so that earlier agents run it.
+    /// What the <see cref="Release"/> of a sync hook begins with. Each name of a hook is a release of its own, so that earlier agents run
+    /// it.
     /// </summary>
     public const string SyncPrefix = "sync:";
 

@@ -37,9 +37,12 @@ internal sealed record FleetSettings
 
     public bool IsPinned(string site) => !Pins.IsEmpty && Pins.Contains(Entry.NameOf(site));
 
-    /// <summary>Whether both have the same values. An admin site of an earlier release drops a new fleet's soak, which nobody has set.</summary>
+    /// <summary>
+    /// Whether both have the same values. An admin site of an earlier release drops a new fleet's soak, which nobody has set.
+    /// </summary>
     public bool Says(FleetSettings other) => Pins.Order().SequenceEqual(other.Pins.Order())
-        && (Math.Max(SoakSeconds, 0), AtOnce, Window, IsPaused) == (Math.Max(other.SoakSeconds, 0), other.AtOnce, other.Window, other.IsPaused);
+        && Math.Max(SoakSeconds, 0) == Math.Max(other.SoakSeconds, 0)
+        && (AtOnce, Window, IsPaused) == (other.AtOnce, other.Window, other.IsPaused);
 
     /// <summary>How long a wave soaks.</summary>
     public long SoakMs(int wave, Func<bool> workloadsDiffer) => SoakSeconds != AutoSoak ? SoakSeconds * 1000L
@@ -53,7 +56,8 @@ internal sealed record FleetSettings
     {
         var (soak, atOnce, hours) = (reader.Small(), reader.Small(), reader.Text(Window.LengthMax));
         Window? window = null;
-        reader.Require(soak >= AutoSoak && atOnce is >= 0 and <= AtOnceMax && (hours.Length == 0 || Window.TryParse(hours, out window) is null));
+        reader.Require(
+            soak >= AutoSoak && atOnce is >= 0 and <= AtOnceMax && (hours.Length == 0 || Window.TryParse(hours, out window) is null));
         return new()
         {
             SoakSeconds = soak,

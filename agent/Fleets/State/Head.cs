@@ -72,7 +72,8 @@ internal sealed record Head
     public const int LastWave = 10;
 
     // No site has these labels, so earlier agents leave a fleet whose sites they cannot tell.
-    private static readonly Labels OfLaterSelector = Labels.Parse("cheops.upgrade=needed")!, OfDeleted = Labels.Parse("cheops.fleet=deleted")!;
+    private static readonly Labels OfLaterSelector = Labels.Parse("cheops.upgrade=needed")!;
+    private static readonly Labels OfDeleted = Labels.Parse("cheops.fleet=deleted")!;
 
     private Selector? _selector;
 
@@ -127,7 +128,9 @@ internal sealed record Head
 
     public FleetSettings Settings { get; init; } = FleetSettings.Released;
 
-    /// <summary>Under <see cref="FleetSettings.AtOnce"/>: the <see cref="Entry.NameOf"/> each site that may begin the newest edition.</summary>
+    /// <summary>
+    /// Under <see cref="FleetSettings.AtOnce"/>: the <see cref="Entry.NameOf"/> each site that may begin the newest edition.
+    /// </summary>
     public ImmutableArray<long> Admitted { get; init; } = [];
 
     /// <summary>How many editions in a row, up to the newest, have replaced one that was rolling out.</summary>

@@ -1,6 +1,8 @@
 namespace Cheops.Agent.Fleets.State;
 
-/// <summary>What the refusals of one pass keep from a site: each refused resource, what depends on it, and the rest of its release.</summary>
+/// <summary>
+/// What the refusals of one pass keep from a site: each refused resource, what depends on it, and the rest of its release.
+/// </summary>
 /// <param name="releaseOf">The release that an entry belongs to; empty for none.</param>
 /// <param name="holdingOf">What the site has of the resource with an id.</param>
 internal sealed class HeldBack(Func<Entry, string> releaseOf, Func<long, Holding?> holdingOf)

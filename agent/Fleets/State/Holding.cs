@@ -55,7 +55,9 @@ internal sealed record Holding(Entry Entry, HoldingState State)
     /// <summary>Whether it was brought to an edition's entry, with or without overrides.</summary>
     public bool IsAt(Entry common) => Entry.Is(EntryMarks.Overridden) ? Entry.Changed == common.Changed : Entry.Content == common.Content;
 
-    /// <summary>The same with the own fields that a step has seen, if it has looked. A change stays hidden while its field is one.</summary>
+    /// <summary>
+    /// The same with the own fields that a step has seen, if it has looked. A change stays hidden while its field is one.
+    /// </summary>
     public Holding Seeing(ImmutableArray<OwnPlace>? seen)
     {
         ImmutableArray<OwnPlace> own =

@@ -6,7 +6,9 @@ using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Fleets.State;
 
-/// <summary>Replaces <c>${site}</c> and <c>${labels.KEY}</c> in the strings of an override's value. <c>$${</c> stands for <c>${</c>.</summary>
+/// <summary>
+/// Replaces <c>${site}</c> and <c>${labels.KEY}</c> in the strings of an override's value. <c>$${</c> stands for <c>${</c>.
+/// </summary>
 /// <param name="site">The site's name.</param>
 /// <param name="labels">Its labels.</param>
 internal sealed class Placeholders(string site, Labels labels)

@@ -51,7 +51,7 @@ internal static class Rollout
         // It still has the thief's resources, unless the write was their deletion.
         if (head.Halt == Halt.Stolen) return head with { Newest = edition };
         var replacements = IsUnderWay(head, standsStill) ? Math.Min(head.Replacements + 1, ReplacementsMax) : 0;
-        head = head with { Newest = edition, Wave = 0, Halt = halt, Admitted = [], Replacements = replacements, Forgiven = 0 };
+        head = Anew(head) with { Newest = edition, Halt = halt, Replacements = replacements };
         return halt == Halt.None ? Pass(head, sites, nowUnixMs) : head;
     }
 
@@ -62,7 +62,7 @@ internal static class Rollout
     public static Head Pass(Head head, IReadOnlyList<WaveSite> sites, long nowUnixMs) =>
         sites.Where(site => site.Wave > head.Wave).MinBy(static site => site.Wave) is { } next
             ? head with { Wave = next.Wave, OpenedUnixMs = nowUnixMs, Halt = Halt.None }
-            : head with { Stable = head.Newest, Wave = 0, OpenedUnixMs = 0, Halt = Halt.None, Admitted = [], Replacements = 0, Forgiven = 0 };
+            : Anew(head) with { Stable = head.Newest, OpenedUnixMs = 0 };
 
     /// <summary>Passes the open wave on a person's word.</summary>
     public static Head Proceed(Head head, IReadOnlyList<WaveSite> sites, long nowUnixMs) =>
@@ -75,10 +75,13 @@ internal static class Rollout
     public static Head WithHalt(Head head, IReadOnlyList<WaveSite> sites) =>
         head with { Halt = FailedWave(head, sites) is null ? Halt.None : Halt.Failures };
 
-    /// <summary>The first wave with too many failures; null for none. One that has passed counts once a workload of it has broken.</summary>
+    /// <summary>
+    /// The first wave with too many failures; null for none. One that has passed counts once a workload of it has broken.
+    /// </summary>
     public static int? FailedWave(Head head, IReadOnlyList<WaveSite> sites) => sites.GroupBy(static site => site.Wave)
         .Where(wave => wave.Key == head.Wave
-            || (wave.Key < head.Wave && wave.Key > head.Forgiven && wave.Any(static site => site is { IsBroken: true, State: FollowState.Failed })))
+            || (wave.Key < head.Wave && wave.Key > head.Forgiven
+                && wave.Any(static site => site is { IsBroken: true, State: FollowState.Failed })))
         .Where(static wave => AreTooMany(wave.Key, wave.Count(static site => site.State == FollowState.Failed), wave.Count()))
         .Min(static wave => (int?)wave.Key);
 
@@ -88,7 +91,8 @@ internal static class Rollout
         var wave = sites.Where(site => site.Wave == head.Wave).ToList();
         var (ready, failed) = (wave.Count(static site => site.IsReady), wave.Count(static site => site.State == FollowState.Failed));
         return head.Halt == Halt.None && (wave.Count == 0
-            || (!wave.Exists(static site => site.State == FollowState.Working) && ready > 0 && !AreTooMany(head.Wave, failed, ready + failed)));
+            || (!wave.Exists(static site => site.State == FollowState.Working) && ready > 0
+                && !AreTooMany(head.Wave, failed, ready + failed)));
     }
 
     /// <summary>The sites of the open wave that are awaited if they are reachable.</summary>
@@ -106,10 +110,13 @@ internal static class Rollout
     {
         var atOnce = head.Settings.AtOnce;
         var asking = sites.Where(site => site.Wave <= head.Wave && site.MayBegin && willBegin(site.Name))
-            .OrderBy(static site => site.Wave).Select(static site => Entry.NameOf(site.Name)).ToLookup(name => head.Admitted.Contains(name));
+            .OrderBy(static site => site.Wave).Select(static site => Entry.NameOf(site.Name))
+            .ToLookup(name => head.Admitted.Contains(name));
         var free = atOnce - asking[true].Count() - sites.Count(static site => site.State == FollowState.Working);
         return asking[false].Any() && 2 * free >= atOnce ? [.. asking[true], .. asking[false].Take(free)] : null;
     }
+
+    private static Head Anew(Head head) => head with { Wave = 0, Halt = Halt.None, Admitted = [], Replacements = 0, Forgiven = 0 };
 
     private static bool IsUnderWay(Head head, bool standsStill) =>
         head is { IsStable: false, Halt: Halt.None, Settings.IsPaused: false } && !standsStill;

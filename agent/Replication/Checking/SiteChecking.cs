@@ -28,7 +28,8 @@ internal sealed class SiteChecking
         Held = new(context, parts.Groups, parts.Index, new(parts, GivenUp), deleted);
         Repairs = new(context, Held);
         Automatic = new(parts, Repairs);
-        Reconciler = new(parts, [Automatic, GivenUp, .. new ReplicaVerifier(parts).Steps, .. parts.RefusalSteps, parts.Editions.WorkloadStep]);
+        Reconciler =
+            new(parts, [Automatic, GivenUp, .. new ReplicaVerifier(parts).Steps, .. parts.RefusalSteps, parts.Editions.WorkloadStep]);
         Sweep = new(context, parts.Groups, parts.Index, Reconciler, parts.Recent, parts.DriftOf) { HadReplicants = parts.Index.Any };
         Passing = new(context, parts.Index, parts.Instance, parts.Observer, Reconciler, parts.Creates, parts.Reach);
         Services = [new VerdictService(context, parts.Groups, parts.Index, parts.Observer, parts.Judge), Reports];

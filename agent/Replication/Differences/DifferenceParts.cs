@@ -35,7 +35,9 @@ internal sealed class DifferenceParts(
     /// <summary>Whether a resource is of a fleet that this site has stopped following, and may follow again.</summary>
     public required Predicate<ReplicantKey> IsReleasedByFleet { get; init; }
 
-    /// <summary>Told when the own fields of a fleet's resource have changed, and whether a person has just written the replica alone.</summary>
+    /// <summary>
+    /// Told when the own fields of a fleet's resource have changed, and whether a person has just written the replica alone.
+    /// </summary>
     public required Action<ReplicantRecord, bool> TellFleet { get; init; }
 
     public LocalInstance Instance => instance;

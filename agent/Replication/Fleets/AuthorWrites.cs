@@ -148,7 +148,8 @@ internal sealed class AuthorWrites(
             && records.OwnerOf(release, write.Replicant.Service, but: fleet) is { } other)
         {
             throw new FleetException(
-                409, $"the release {release} belongs to the fleet {other.Name}, and cannot move to another. Use the scope fleet({other.Name}). "
+                409, $"the release {release} belongs to the fleet {other.Name}, and cannot move to another. "
+                    + $"Use the scope fleet({other.Name}). "
                     + $"To change its sites, run 'cheops fleets set {other.Name} --labels KEY=VALUE'");
         }
 
@@ -163,7 +164,8 @@ internal sealed class AuthorWrites(
     private void RequireCommonValues(Author author, string address)
     {
         if (author.Fleet.Holdings.At(address) is { } held && (held.Entry.Is(EntryMarks.Overridden)
-            || (held.IsStale && author.Draft.Overrides.Keys.Any(key => key.Address == address && key.IsFor(context.Site, records.OwnLabels)))))
+            || (held.IsStale
+                && author.Draft.Overrides.Keys.Any(key => key.Address == address && key.IsFor(context.Site, records.OwnLabels)))))
         {
             throw new FleetException(
                 409, $"{address} may still have the overrides that {context.Site} had as a follower, and a write would spread them. "

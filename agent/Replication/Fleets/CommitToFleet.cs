@@ -97,8 +97,10 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         if (records.Site.Find(fleet)?.Author is { IsHeld: false, Head: var head } author)
         {
             if (author.AwaitsRollout) write.Warn(FleetInfos.WhyWritesWait(head));
-            else if (head.Settings.IsPaused) write.Warn($"the fleet is paused, so the other sites follow after 'cheops fleets resume {fleet}'");
-            else if (recorded.Detail is not { Length: > 0 }) write.Warn($"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
+            else if (head.Settings.IsPaused)
+                write.Warn($"the fleet is paused, so the other sites follow after 'cheops fleets resume {fleet}'");
+            else if (recorded.Detail is not { Length: > 0 })
+                write.Warn($"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
         }
 
         write.NoteAcceptedAt(context.Site, outcome.Result, response);

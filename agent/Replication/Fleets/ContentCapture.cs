@@ -116,14 +116,18 @@ internal sealed class ContentCapture(
     }
 
     private static string SyncReleaseOf(string address, EntryMarks marks, ReleaseRole role) =>
-        role.SyncHook is { } name && marks.HasFlag(EntryMarks.Run) ? $"{Entry.SyncPrefix}{address[..(address.LastIndexOf('/') + 1)]}{name}" : "";
+        role.SyncHook is { } name && marks.HasFlag(EntryMarks.Run)
+            ? $"{Entry.SyncPrefix}{address[..(address.LastIndexOf('/') + 1)]}{name}"
+            : "";
 
     // The rollback of a revision that has failed here goes back to what is rolling out already.
     private static bool IsReturn(Author author, Entry entry, ReleaseRole role, Predicate<FleetContent> hasSameValues)
     {
         if (author.Head.IsStable) return false;
-        if (role.IsRollback) return !author.Draft.Holds.Any(hold => hold.Record.Release == role.Release && hold.State == ReleaseState.Failed);
-        return !entry.Is(EntryMarks.Run | EntryMarks.Hook | EntryMarks.Record) && IsSameIn(author.Review.Stable) && !IsSameIn(author.Review.Newest);
+        if (role.IsRollback)
+            return !author.Draft.Holds.Any(hold => hold.Record.Release == role.Release && hold.State == ReleaseState.Failed);
+        return !entry.Is(EntryMarks.Run | EntryMarks.Hook | EntryMarks.Record) && IsSameIn(author.Review.Stable)
+            && !IsSameIn(author.Review.Newest);
 
         bool IsSameIn(Edition edition) => edition.Entries.LastOrDefault(one => one.Address == entry.Address) is { } other
             && FleetContent.Decode(author.Fleet.Editions.Read(other.Content)) is { } content && hasSameValues(content);

@@ -34,7 +34,9 @@ internal sealed record FleetContent(Actor Actor, Operation Create, Operation Rep
     public FleetContent Edited(Func<JsonObject, bool> edit) => this with
     {
         Create = JsonTree.TryParse(Create.Body.Span) is JsonObject body && edit(body) ? Create.WithBody(JsonTree.BytesOf(body)) : Create,
-        Repair = ResourceContent.Decode(Repair.Body.Span) is { IsJson: true } read && edit(read.Item) ? Repair.WithBody(read.Encode()) : Repair,
+        Repair = ResourceContent.Decode(Repair.Body.Span) is { IsJson: true } read && edit(read.Item)
+            ? Repair.WithBody(read.Encode())
+            : Repair,
     };
 
     /// <summary>Null when it is malformed, or of a later version.</summary>

@@ -67,7 +67,8 @@ internal sealed class FleetContents(ReplicationContext context, ResourceIndex in
         var place = edit.Path.Members.Aggregate("", FieldPointer.Member);
         var elements = edit.Path.Depth > edit.Path.Members.Length && DocumentEditor.At(item, place) is JsonArray list
             && FieldSet.KeyOf(list, kind.Keys) is { } key && edit.Path.Find(item, out var value, out _) == TargetState.Present
-                ? list.Where(element => Holds(element, value)).Select(element => $"{place}/{FieldPointer.ElementSegment(key, element![key]!)}")
+                ? list.Where(element => Holds(element, value))
+                    .Select(element => $"{place}/{FieldPointer.ElementSegment(key, element![key]!)}")
                 : [place];
         return elements.Select(FieldNames.Of);
 
@@ -94,8 +95,10 @@ internal sealed class FleetContents(ReplicationContext context, ResourceIndex in
 
         return pins.Count == 0 ? default : JsonTree.BytesOf(pins);
 
-        static JsonNode? At(JsonObject document, OverridePath path) => path.Find(document, out var value, out _) == TargetState.Present ? value : null;
+        static JsonNode? At(JsonObject document, OverridePath path) =>
+            path.Find(document, out var value, out _) == TargetState.Present ? value : null;
 
-        static bool IsPinned(JsonObject pins, string[] members) => (JsonTree.At(pins, members[..^1]) as JsonObject)?.ContainsKey(members[^1]) == true;
+        static bool IsPinned(JsonObject pins, string[] members) =>
+            (JsonTree.At(pins, members[..^1]) as JsonObject)?.ContainsKey(members[^1]) == true;
     }
 }

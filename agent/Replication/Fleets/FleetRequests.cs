@@ -40,7 +40,8 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
             ? $"the fleet {fleet.Name} belongs to the service {fleet.Head.Service}. Give {service} a fleet of another name, "
                 + $"or free the name with 'cheops fleets delete {fleet.Name}'"
         : !labels.IsEmpty && labels != fleet.Head.Selector.Required
-            ? $"the fleet {fleet.Name} is for the sites with {fleet.Head.Selector}, and a scope does not change that. Use fleet({fleet.Name}), "
+            ? $"the fleet {fleet.Name} is for the sites with {fleet.Head.Selector}, and a scope does not change that. "
+                + $"Use fleet({fleet.Name}), "
                 + $"free the name with 'cheops fleets delete {fleet.Name}', or run 'cheops fleets set {fleet.Name} --labels {labels}'"
         : null;
 

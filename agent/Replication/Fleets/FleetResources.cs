@@ -119,7 +119,9 @@ internal sealed class FleetResources(
         }
 
         var result = FollowerRequests.As(copy.Actor, await RepairAsync(head, copy, repair, replica.Record, read));
-        return result.State == StepState.Done ? result with { Local = replica.Encode(), Own = OwnPlaces.In(read.Content!, before, copy) } : result;
+        return result.State == StepState.Done
+            ? result with { Local = replica.Encode(), Own = OwnPlaces.In(read.Content!, before, copy) }
+            : result;
     }
 
     // A replica that is taken over from a former resource, or is restored, must lose what users had set only before.
@@ -241,7 +243,8 @@ internal sealed class FleetResources(
             if (WhyUnread(reader, replica.Record, read) is { } unread)
                 return unread.State == StepState.Missing ? unread : unread with { State = StepState.Waiting };
 
-            var found = reader.ResourceProfile!.Rest is not { } rest ? reader.ResourceProfile.Rules.Status?.AvailabilityOf(read.Content!.AsItIs().Item)
+            var found = reader.ResourceProfile!.Rest is not { } rest
+                ? reader.ResourceProfile.Rules.Status?.AvailabilityOf(read.Content!.AsItIs().Item)
                 : ResourceReadiness.Of(rest, read.Reply.Response!.Body) is { Kind: ReadinessKind.Failed } failed ? (0, failed.Said)
                 : (1, null);
             instances = found?.Instances;

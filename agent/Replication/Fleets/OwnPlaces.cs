@@ -25,7 +25,8 @@ internal static class OwnPlaces
         ];
     }
 
-    private static JsonObject? ItemOf(FleetContent? content) => content is null ? null : ResourceContent.Decode(content.Repair.Body.Span)?.Item;
+    private static JsonObject? ItemOf(FleetContent? content) =>
+        content is null ? null : ResourceContent.Decode(content.Repair.Body.Span)?.Item;
 
     private static bool AreSame(JsonObject one, JsonObject other, string path) =>
         JsonNode.DeepEquals(DocumentEditor.At(one, path), DocumentEditor.At(other, path));

@@ -7,7 +7,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 
-/// <summary>Has the reconciler read the workloads that this site has from its fleets, so that a site is ready only while they run.</summary>
+/// <summary>
+/// Has the reconciler read the workloads that this site has from its fleets, so that a site is ready only while they run.
+/// </summary>
 internal sealed class WorkloadStep(FleetSite site) : IStandingStep
 {
     private volatile Known _known = new([], []);
