@@ -104,7 +104,7 @@ internal static class FleetScreen
         [
             .. editions.Select(static one => new[]
             {
-                one.Edition == 0 ? "-" : $"{one.Edition}", one.State, one.Time is { } at ? Time(at) : "-",
+                one.Edition == 0 ? "-" : $"{one.Edition}", one.State, one.Edition == 0 ? "-" : Time(one.Time),
                 OrDash(one.Users), OrDash(one.Charts),
                 $"{one.Sites}", $"{one.Down}", OrDash(string.Join(", ", one.Names.Take(NamedMax)) + (one.Sites > NamedMax ? ", ..." : "")),
             }),

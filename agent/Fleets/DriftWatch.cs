@@ -68,7 +68,9 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         }
 
         fleet.Follower.Chore.Enqueue();
-        if (areAccepted) fleet.Follower.Chore.Tick();
+        if (!areAccepted) return;
+        fleet.Follower.Chore.Request();
+        fleet.Follower.Chore.Tick();
     }
 
     /// <summary>Stores that a read has not shown a resource, until the next pass compares it. The caller has the fleet's turn.</summary>

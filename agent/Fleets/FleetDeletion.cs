@@ -32,8 +32,7 @@ internal sealed class FleetDeletion(FleetParts parts, Author author)
                     + $"Add --keep to leave the resources {where}, or --remove to delete them there");
         }
 
-        // A site that was down may still have what an empty fleet has deleted.
-        var removes = request.Resources != FleetChangeRequest.Keep;
+        var removes = request.Resources is null ? AreAllDeletedByUsers(head) : request.Resources == FleetChangeRequest.Remove;
         if (removes && !isEmpty && sites.FindAll(head.Settings.IsPinned) is [_, ..] pinned)
         {
             throw new FleetException(
@@ -42,7 +41,9 @@ internal sealed class FleetDeletion(FleetParts parts, Author author)
         }
 
         var lasting = resources.Count(static entry => entry.Is(EntryMarks.Lasting));
-        var effect = isEmpty ? $"it is empty, and has {Plural.Of(sites.Count, "site")}"
+        var effect = isEmpty
+                ? $"it is empty, and has {Plural.Of(sites.Count, "site")}. "
+                    + $"They {(removes ? "delete" : "keep")} what they may still have of it"
             : !removes ? $"its {Plural.Of(resources.Count, "resource")} will stay {where}, as their own"
             : $"{Plural.Of(resources.Count - lasting, "resource")} will be deleted {where}, without waves"
                 + (lasting > 0 ? $". {lasting} with data or other resources will stay" : "");
@@ -56,6 +57,10 @@ internal sealed class FleetDeletion(FleetParts parts, Author author)
         if (response.IsDone) author.End(removes);
         return response;
     }
+
+    // A site that was down may still have what users have deleted. But a fleet may also be empty because a take has lost its editions.
+    private bool AreAllDeletedByUsers(Head head) =>
+        head.Epoch.IsFounding && author.Waves.Sites(head).TrueForAll(static site => site.State != FollowState.Differs);
 
     private static bool IsResource(Entry entry) => entry.Removed == 0 && !entry.Is(EntryMarks.Brought);
 }

@@ -113,7 +113,8 @@ internal static class FleetInfos
             info.SoakSeconds = author.Waves.SoakLeft is { } left ? Math.Max(0, (long)Math.Ceiling(left.TotalSeconds)) : null;
             if (hasUnsigned) info.Reason = WhyWritesWait(head);
         }
-        else if (wave.Exists(static site => site is { State: FollowState.NotHeard, Excuse: Excuse.OutsideWindow }))
+        else if (author.Waves.Presence.Awake.Overlaps(
+            wave.Where(static site => site.Excuse == Excuse.OutsideWindow).Select(static site => site.Name)))
         {
             (info.State, info.Reason) =
                 (FleetInfo.Scheduled, $"{NameOf(head.Wave)} goes on when a site's window opens ({head.Settings.Window})");

@@ -194,7 +194,6 @@ internal sealed class FleetSite
                 422, $"a mesh has at most {FleetsMax} names of fleets: use an existing fleet, or a deleted one's name");
     }
 
-    // Of two foundings the earlier wins.
     private Head FirstHead(string name, string service, Selector selector, Head? deleted) => new()
     {
         Name = name,

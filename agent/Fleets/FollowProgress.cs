@@ -18,14 +18,17 @@ internal sealed record FollowProgress(EditionName Edition, FollowState State, st
     /// <inheritdoc cref="Report.OwnFields"/>
     public string OwnFields { get; init; } = "";
 
-    /// <remarks>Each start finds out anew what is broken, and the holdings have the own fields.</remarks>
-    public ReadOnlyMemory<byte> Write() => Edition.Write(new EntryWriter()).Byte((byte)State).Text(Quotes.Vouched(Detail)).Written;
+    /// <remarks>The holdings have the own fields.</remarks>
+    public ReadOnlyMemory<byte> Write() =>
+        Edition.Write(new EntryWriter()).Byte((byte)State).Text(Quotes.Vouched(Detail)).Append(IsBroken ? [1] : []).Written;
 
     public static FollowProgress Read(ReadOnlyMemory<byte> written)
     {
         var reader = new EntryReader(written);
         var progress =
             new FollowProgress(EditionName.Read(ref reader), (FollowState)reader.Byte(), reader.Text(4 * Report.DetailLengthMax));
-        return reader.Failed ? None : progress with { Detail = Report.Marked(progress.Detail) };
+        return reader.Failed
+            ? None
+            : progress with { Detail = Report.Marked(progress.Detail), IsBroken = !reader.IsWhole && reader.Byte() != 0 };
     }
 }

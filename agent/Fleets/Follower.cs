@@ -20,7 +20,7 @@ internal sealed class Follower
     private long? _settlingSince;
     private WritePlace? _followed;
     private bool _isNewEdition;
-    private bool _hasStartedFailed;
+    private bool _hasStartedBroken;
     private bool _wasInWindow = true;
     private volatile bool _isRepairing;
 
@@ -29,7 +29,7 @@ internal sealed class Follower
         (_parts, _fleet, _files, _steps) = (parts, fleet, files, new(parts, fleet));
         (Progress, Drift) = (FollowProgress.Read(files.Read(FileName)), new(parts, fleet));
         Workloads = new(parts, fleet);
-        (_isNewEdition, _hasStartedFailed) = (Progress.State == FollowState.Working, Progress.State == FollowState.Failed);
+        (_isNewEdition, _hasStartedBroken) = (Progress.State == FollowState.Working, Progress.IsBroken);
         Chore = new(parts, $"following the fleet {fleet.Name}", RunAsync);
     }
 
@@ -138,8 +138,8 @@ internal sealed class Follower
     private async Task<List<string>> FindBrokenAsync()
     {
         Workloads.Review();
-        foreach (var held in _hasStartedFailed ? Workloads.Watched : []) await Workloads.LookAsync(held);
-        _hasStartedFailed = false;
+        foreach (var held in _hasStartedBroken ? Workloads.Watched : []) await Workloads.LookAsync(held, wasBroken: true);
+        _hasStartedBroken = false;
         return Workloads.Troubles;
     }
 
@@ -191,7 +191,7 @@ internal sealed class Follower
                 _followed = _fleet.Editions.Outline(Progress.Edition.Root)?.Ancestry.LastOrDefault();
             (_settlingSince, _isNewEdition) = (null, true);
             _steps.ForgetRefusals();
-            Set(Progress with { Edition = target, State = FollowState.Working, Detail = "" });
+            Set(Progress with { Edition = target, State = FollowState.Working, Detail = "", IsBroken = false });
         }
 
         return edition;
@@ -287,7 +287,7 @@ internal sealed class Follower
 
     private void Set(FollowProgress progress)
     {
-        var isNews = (progress.Edition, progress.State) != (Progress.Edition, Progress.State);
+        var isNews = (progress.Edition, progress.State, progress.IsBroken) != (Progress.Edition, Progress.State, Progress.IsBroken);
         if (isNews) _files.Write(FileName, progress.Write().Span);
         Progress = progress;
         if (!isNews || progress.State is FollowState.NotHeard or FollowState.Working) return;

@@ -35,7 +35,7 @@ internal sealed class Presence(FleetParts parts)
 
     /// <summary>Asks for each wave with some sites, unless a recent response is at hand.</summary>
     /// <returns>The new <see cref="Awake"/>.</returns>
-    public async Task<HashSet<string>> RefreshAsync(Head head, IEnumerable<WaveSite> sites, int ageMaxMs = AgeMaxMs)
+    public async Task<HashSet<string>> RefreshAsync(Head head, IEnumerable<WaveSite> sites, int ageMaxMs)
     {
         var stage = (head.Newest, head.Wave, head.Halt);
         foreach (var wave in sites.GroupBy(static site => site.Wave))

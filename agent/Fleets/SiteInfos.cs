@@ -106,7 +106,7 @@ internal sealed class SiteInfos(Head head, List<WaveSite> sites, HashSet<string>
             Edition = name.Number,
             State = name.IsNone ? "none" : name == head.Stable ? "stable" : name == head.Newest ? "newest"
                 : note is null ? "earlier" : note.WasStable ? "was stable" : "replaced",
-            Time = name.IsNone || name.Stamp is < 0 or > 253_402_300_799 ? null : DateTimeOffset.FromUnixTimeSeconds(name.Stamp),
+            Time = DateTimeOffset.FromUnixTimeSeconds(Math.Clamp(name.Stamp, 0, DateTimeOffset.MaxValue.ToUnixTimeSeconds())),
             Users = note?.Users ?? "",
             Charts = note?.Charts ?? "",
             Changes = note?.Changes ?? 0,

@@ -7,11 +7,17 @@ namespace Cheops.Agent.Fleets;
 /// <summary>Moves the newest edition through its waves, by the sites' reports.</summary>
 internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files)
 {
+    /// <summary>How rarely neighbours are asked who is up while the roll-out stands still, which may last for days.</summary>
+    private const int StillAgeMaxMs = 300_000;
+
     // The sites that were admitted to an edition, and have not begun it in time.
     private (EditionName Edition, HashSet<string> Sites) _passedOver = (default, []);
 
     // Since when the open wave could pass. A start of the agent begins the soak anew.
     private volatile Soak? _soak;
+
+    // The head with which the open wave was last found to stand still.
+    private volatile Head? _still;
 
     private sealed record Soak(EditionName Edition, int Wave, long Since, long LengthMs);
 
@@ -23,7 +29,7 @@ internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files
     public bool IsWaiting { get; private set; }
 
     /// <summary>Whether the open wave has neither passed nor a site to wait for.</summary>
-    public bool StandsStill { get; private set; }
+    public bool StandsStill => _still is { } head && ReferenceEquals(head, fleet.Author?.Head);
 
     /// <summary>What is left of the open wave's soak; null while it does not soak.</summary>
     public TimeSpan? SoakLeft =>
@@ -68,7 +74,7 @@ internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files
         var head = author.Head;
         if (!Rollout.IsJudged(head))
         {
-            (IsWaiting, StandsStill, _soak) = (false, false, null);
+            (IsWaiting, _still, _soak) = (false, null, null);
             return (head, null);
         }
 
@@ -82,13 +88,19 @@ internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files
         var soakMs = isReady && wave.Count > 0 ? head.Settings.SoakMs(head.Wave, () => author.Review.WorkloadsDiffer) : 0;
 
         // A site that is down cannot say that its workloads have failed. So the wave soaks only while a ready one is up.
-        var isUnseen = soakMs > 0 && await Presence.RefreshAsync(head, wave) is var awake
+        var isUnseen = soakMs > 0 && await AwakeAsync(head, wave) is var awake
             && !wave.Exists(site => site.IsReady && awake.Contains(site.Name));
         NoteSoak(head, isReady && !isUnseen, soakMs);
         var passes = _soak is not null && !(SoakLeft > TimeSpan.Zero);
-        (IsWaiting, StandsStill) = (isAwaited || soakMs > 0 || head.Settings.AtOnce > 0, !isAwaited && _soak is null);
+        (IsWaiting, _still) = (isAwaited || soakMs > 0 || head.Settings.GatesSites, isAwaited || _soak is not null ? null : head);
+
+        // A wave awaits a window only while such a site is up.
+        if (StandsStill && head.Settings.Window is not null) await AwakeAsync(head, wave);
         return (head, passes ? Rollout.Pass(head, sites, parts.NowUnixMs) : null);
     }
+
+    private Task<HashSet<string>> AwakeAsync(Head head, IEnumerable<WaveSite> sites) =>
+        Presence.RefreshAsync(head, sites, StandsStill ? StillAgeMaxMs : Presence.AgeMaxMs);
 
     private void NoteSoak(Head head, bool soaks, long lengthMs) => _soak = !soaks ? null
         : _soak is { } soak && (soak.Edition, soak.Wave) == (head.Newest, head.Wave) ? soak with { LengthMs = lengthMs }
@@ -100,7 +112,7 @@ internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files
         var unheard = head.Settings.AtOnce > 0
             ? [.. wave.Where(static site => site.MayBegin).Select(static site => site.Name).Except(_passedOver.Sites)]
             : Rollout.Unheard(head, wave, parts.NowUnixMs);
-        return head.Halt == Halt.None && unheard.Count > 0 && (await Presence.RefreshAsync(head, wave)).Overlaps(unheard);
+        return head.Halt == Halt.None && unheard.Count > 0 && (await AwakeAsync(head, wave)).Overlaps(unheard);
     }
 
     private async Task<Head?> AdmitAsync(Head head, List<WaveSite> sites)
@@ -110,7 +122,7 @@ internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files
         if (parts.NowUnixMs - head.OpenedUnixMs >= Rollout.PatienceMs)
             _passedOver.Sites.UnionWith(asking.Select(static site => site.Name).Where(site => head.Admitted.Contains(Entry.NameOf(site))));
 
-        var awake = await Presence.RefreshAsync(head, sites.Where(site => asking.Exists(one => one.Wave == site.Wave)));
+        var awake = await AwakeAsync(head, sites.Where(site => asking.Exists(one => one.Wave == site.Wave)));
         return Rollout.Admit(head, sites, site => awake.Contains(site) && !_passedOver.Sites.Contains(site)) is { } admitted
             ? head with { Admitted = admitted, OpenedUnixMs = parts.NowUnixMs }
             : null;

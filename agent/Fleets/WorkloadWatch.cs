@@ -66,15 +66,17 @@ internal sealed class WorkloadWatch(FleetParts parts, Fleet fleet)
 
     /// <summary>Reads one resource, and has the follower report a change. It needs no turn, since a long pass must not delay it.</summary>
     /// <returns><see cref="WorkResult.Poll"/> for a workload. Any other resource is read ever more rarely.</returns>
-    public async Task<WorkResult> LookAsync(Holding held)
+    public async Task<WorkResult> LookAsync(Holding held, bool wasBroken = false)
     {
         var now = await parts.Resources.ReadAvailabilityAsync(fleet.Head, held);
         if (now.State == StepState.Missing) fleet.Follower.Drift.Notice(held.Entry.Address, isSuspect: true);
+        var patience = now.State != StepState.Waiting || EditionReview.FactsOf(parts, fleet, held.Entry)?.IsWorkload != true ? int.MaxValue
+            : wasBroken ? 1 : UnreadMax;
         Seen before, after;
         lock (_gate)
         {
             if (!_seen.TryGetValue(held.Id, out before!) || before.Content != held.Entry.Content) return WorkResult.Done;
-            _seen[held.Id] = after = After(before, now);
+            _seen[held.Id] = after = After(before, now, patience);
             if (after.Silent >= SilentLooksMax) _watching = new(Watched.RemoveAll(one => one.Id == held.Id));
         }
 
@@ -83,7 +85,7 @@ internal sealed class WorkloadWatch(FleetParts parts, Fleet fleet)
     }
 
     // A workload that is being scaled up lacks instances too, but has lost none.
-    private static Seen After(Seen before, Availability now) => now.State switch
+    private static Seen After(Seen before, Availability now, int unreadMax) => now.State switch
     {
         StepState.Done when now.Instances is not null => new(before.Content) { Healthy = now.Instances },
         StepState.Failed => before with
@@ -95,7 +97,7 @@ internal sealed class WorkloadWatch(FleetParts parts, Fleet fleet)
         StepState.Waiting => before with
         {
             Unread = before.Unread + 1,
-            Trouble = before.Trouble ?? (before.Healthy is not null && before.Unread + 1 >= UnreadMax
+            Trouble = before.Trouble ?? (before.Unread + 1 >= unreadMax
                 ? $"it may no longer be available, since it cannot be read: {now.Detail}"
                 : null),
         },

@@ -186,7 +186,12 @@ internal sealed class Members : IAsyncDisposable
     public string? WarningAbout(string site) => _inviter.WarningAbout(site);
 
     /// <inheritdoc cref="MembersParts.Label"/>
-    public void Label(string site, Labels labels) => _parts.Label(site, labels);
+    public void Label(string site, Labels labels)
+    {
+        var isNewBox = _kept.State?.Catalog is { } catalog && !catalog.Called(site).Any() && catalog.Removed.Any(key => key.Site == site);
+        if (isNewBox) _parts.LabelNewBox(site, labels);
+        else _parts.Label(site, labels);
+    }
 
     /// <summary>Signs with this site's authority.</summary>
     /// <exception cref="IOException">This site is in no mesh.</exception>

@@ -94,7 +94,8 @@ internal sealed class EditionInfo
     /// <summary><c>newest</c>, <c>stable</c>, <c>was stable</c>, <c>replaced</c>, <c>earlier</c> or <c>none</c>.</summary>
     public string State { get; set; } = "";
 
-    public DateTimeOffset? Time { get; set; }
+    /// <summary>When it was signed. For no edition, the beginning of 1970.</summary>
+    public DateTimeOffset Time { get; set; }
 
     /// <summary>Who has written it. Only administrators get it.</summary>
     public string Users { get; set; } = "";

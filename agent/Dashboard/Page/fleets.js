@@ -29,7 +29,7 @@ const waveRow = wave => ({
 const editionRow = edition => ({
   key: `${edition.edition} ${edition.time}`,
   cells: [
-    edition.edition ? number(edition.edition) : "", worded(edition.state), edition.time ? new Date(edition.time).toLocaleString() : "",
+    edition.edition ? number(edition.edition) : "", worded(edition.state), edition.edition ? new Date(edition.time).toLocaleString() : "",
     edition.users, edition.charts, number(edition.sites), number(edition.down),
     edition.names.join(", ") + (edition.sites > edition.names.length ? ", …" : ""),
   ],

@@ -76,7 +76,7 @@ interface Wave {
   wave: string; state: string; sites: number; ready: number; working: number; failed: number; differs: number; notHeard: number; down: number;
 }
 
-interface Edition { edition: number; state: string; time?: string; users: string; charts: string; sites: number; down: number; names: string[] }
+interface Edition { edition: number; state: string; time: string; users: string; charts: string; sites: number; down: number; names: string[] }
 
 interface FleetSite { site: string; state: string; detail: string; edition?: number; down?: boolean; waits?: string }
 

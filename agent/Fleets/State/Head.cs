@@ -11,6 +11,9 @@ internal readonly record struct Epoch(long Count, long Tie)
     /// <summary>More takes than a thief's agent makes.</summary>
     private const int TheftStep = 100_000;
 
+    /// <summary>Whether it is a fleet's first. Of two foundings the earlier wins, so only their tie-breakers are negative.</summary>
+    public bool IsFounding => Tie < 0;
+
     public static Epoch Read(ref EntryReader reader) => new(reader.Number(), reader.Number());
 
     public EntryWriter Write(EntryWriter writer) => writer.Number(Count).Number(Tie);

@@ -25,7 +25,8 @@ internal sealed class OverridePath
 
         public override string ToString() => Position >= 0 ? string.Create(CultureInfo.InvariantCulture, $"[{Position}]")
             : KeyValue is not null ? $"[{Name}={KeyValue}]"
-            : Name.Length == 0 || Name.AsSpan().ContainsAny(".[]=' ") ? $"['{Name}']"
+            : Name.Contains("']", StringComparison.Ordinal) ? $"[\"{Name}\"]"
+            : Name.Length == 0 || Name.AsSpan().ContainsAny(".[]=' ") || Name != Name.Trim() ? $"['{Name}']"
             : $".{Name}";
 
         /// <summary>The positions in a list that it names.</summary>
@@ -127,7 +128,8 @@ internal sealed class OverridePath
         if (text.IndexOf(']', StringComparison.Ordinal) is not (> 0 and var end)) return default;
         var inner = text[1..end];
         return int.TryParse(inner, NumberStyles.None, CultureInfo.InvariantCulture, out var position) ? (new("", null, position), end + 1)
-            : inner.Split('=', 2) is [{ Length: > 0 } key, { Length: > 0 } value] ? (new(key, value.Trim('"', '\'')), end + 1)
+            : inner.Split('=', 2) is [{ Length: > 0 } key, var said] && said.Trim('"', '\'') is { Length: > 0 } value
+                ? (new(key, value), end + 1)
             : default;
     }
 }

@@ -44,6 +44,7 @@ public sealed class DashboardTypeTests
         [typeof(FleetInfo)] = "Fleet",
         [typeof(FleetSiteInfo)] = "FleetSite",
         [typeof(WaveInfo)] = "Wave",
+        [typeof(EditionInfo)] = "Edition",
     };
 
     private static readonly Dictionary<Type, string> Primitives = new()

@@ -99,6 +99,37 @@ public sealed class DraftTests
         Assert.Equal(halts, _draft.ToEdition().DeletesMostOf(stable));
     }
 
+    [Fact]
+    public void A_sleeper_runs_the_newest_sync_hook_that_has_succeeded_before_what_was_written_after_it()
+    {
+        Write("web", "one");
+        var held = Held();
+        Sync("migrate-1", ReleaseState.Deployed);
+        Sync("migrate-2", ReleaseState.Deployed);
+        Write("web", "two");
+        Sync("migrate-3", ReleaseState.Failed);
+
+        Assert.Equal(["Write migrate-2", "AwaitRun migrate-2", "Remove migrate-2", "Write web"], StepsFrom(held));
+        Apply(new(DraftChangeKind.Drop, _draft.ToEdition().Entries.Single(entry => entry.IsSyncHook)));
+        Assert.Equal(["Write web"], StepsFrom(held));
+    }
+
+    [Fact]
+    public void A_hook_of_a_pending_release_is_no_sync_hook()
+    {
+        Record(1, ReleaseState.Pending);
+        Apply(new(DraftChangeKind.Create, new("job", Hash(""), EntryMarks.Run | EntryMarks.Hook) { Release = $"{Entry.SyncPrefix}job" }));
+
+        Assert.Equal(("till", 1), (_draft.Find("job")!.Release, _draft.Find("job")!.Revision));
+    }
+
+    private void Sync(string job, ReleaseState outcome)
+    {
+        Apply(new(DraftChangeKind.Create, new(job, Hash(job), EntryMarks.Run) { Release = $"{Entry.SyncPrefix}migrate-*" }));
+        Apply(DraftChange.Of(DraftChangeKind.End, job) with { Release = outcome });
+        Apply(DraftChange.Of(DraftChangeKind.Delete, job));
+    }
+
     private void Release(int revision, string version)
     {
         Record(revision, ReleaseState.Pending);

@@ -62,6 +62,53 @@ public sealed class FleetFormatTests
     }
 
     [Fact]
+    public void The_bytes_of_settings_overrides_and_deletions_stay_and_are_read_again()
+    {
+        Assert.Null(Window.TryParse("Mon 22:00-05:00", out var window));
+        var settings = new FleetSettings { SoakSeconds = 1, AtOnce = 2, Window = window, IsPaused = true, Pins = [3] };
+        var head = Head with { Selector = Selector.Parse("kind=shop,size!=big")!, Settings = settings, Admitted = [4], Halt = Halt.None };
+        var one = new Override(new("/a", "", FleetWorld.Shops, "l[0]"), "1") { Replaces = "2", IsEncoded = true, At = new(6, 5) };
+        var change = new DraftChange(DraftChangeKind.Overrides, Item) { User = "u", Chart = "c", IsReturn = true, Overrides = [one] };
+        var report = new Report("till", new(3, 4), 9, Name, FollowState.Failed, "no") { Marks = ReportMarks.Broken, OwnFields = "f" };
+        var holding = new Holding(Item, HoldingState.Written) { Own = [new("f", true)] };
+        var parts = EditionFormat.Write(Edition.Empty with { Overrides = [one], IsGated = true });
+        byte[][] heads = [BytesOf(head with { Replacements = 1, Forgiven = 2 }), BytesOf(head.Deleted(removes: true))];
+        byte[][] all =
+            [.. heads, change.Write().ToArray(), report.WriteWhole(new()).Written.ToArray(), holding.Write().ToArray(), .. parts];
+
+        Assert.Equal(heads, heads.Select(bytes => BytesOf(Head.Read(Statement.Read(StatementKind.Head, bytes))!)));
+        Assert.Equal(all[2], DraftChange.Read(all[2])!.Write().ToArray());
+        Assert.Equal(report, Report.ReadWhole(new(all[3])));
+        Assert.Equal(all[4], Holding.Read(all[4])!.Write().ToArray());
+        Assert.Equal(parts, EditionFormat.Write(EditionFormat.Read(parts[..^1])!));
+        Assert.Equal("cd66f57f85096f8078ce32bf849cf689", ObjectHash.Of([.. all.SelectMany(bytes => bytes)]).ToString());
+    }
+
+    [Fact]
+    public void A_head_with_every_member_at_its_bound_is_read()
+    {
+        var name = new string('a', Proto.Bounds.SiteNameLengthMax);
+        var labels =
+            Labels.Parse(string.Join(',', Enumerable.Range(0, Labels.CountMax).Select(at => $"{(char)('a' + at)}{name[1..]}={name}")))!;
+        Assert.Null(Window.TryParse("Mon-Sat 22:00-05:00", out var window));
+        var head = Head with
+        {
+            Name = name,
+            Author = name,
+            Service = new('a', Proto.Bounds.ServiceNameLengthMax),
+            Labels = labels,
+            Settings = new() { Window = window, Pins = [.. new long[FleetSettings.PinsMax]] },
+            Admitted = [.. new long[FleetSettings.AtOnceMax]],
+            End = new(1, name, Selector.Of(labels), Removes: true),
+            DeletionNotes = [.. Enumerable.Range(1, 4).Select(place => new DeletionNote(place, 0, new('m', DeletionNote.MarksLengthMax)))],
+        };
+
+        Assert.Equal(4, Head.Read(Statement.Read(StatementKind.Head, BytesOf(head)))!.DeletionNotes[^1].Place);
+    }
+
+    private static byte[] BytesOf(Head head) => head.Signed(Key, _ => new byte[64]).Statement!.Written.ToArray();
+
+    [Fact]
     public void Labels_begin_as_those_of_earlier_releases_do_which_name_no_ancestors()
     {
         var earlier = SiteLabels.Read(EarlierLabels)!;

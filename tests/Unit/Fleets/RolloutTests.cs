@@ -34,6 +34,25 @@ public sealed class RolloutTests
     }
 
     [Fact]
+    public void A_canary_that_breaks_after_its_wave_halts_the_next_one_unless_a_person_has_passed_it()
+    {
+        List<WaveSite> sites = [new("canary", 1, FollowState.Failed) { IsBroken = true }, new("shop", 2, FollowState.Working)];
+        var head = Rollout.Begin(Stable, Second, Halt.None, sites, 0, standsStill: false);
+
+        Assert.Equal(1, Rollout.FailedWave(Rollout.Pass(head, sites, 0), sites));
+        Assert.Null(Rollout.FailedWave(Rollout.Proceed(head, sites, 0), sites));
+    }
+
+    [Theory]
+    [InlineData(FleetSettings.AutoSoak, 1, true, 60_000)]
+    [InlineData(FleetSettings.AutoSoak, 1, false, 0)]
+    [InlineData(FleetSettings.AutoSoak, Head.LastWave, true, 0)]
+    [InlineData(0, 1, true, 0)]
+    [InlineData(5, Head.LastWave, false, 5_000)]
+    public void A_new_fleet_soaks_only_workloads_before_the_last_wave(int soak, int wave, bool workloadsDiffer, int ms) =>
+        Assert.Equal(ms, new FleetSettings { SoakSeconds = soak }.SoakMs(wave, () => workloadsDiffer));
+
+    [Fact]
     public void Empty_waves_are_skipped_and_later_ones_keep_the_stable_edition()
     {
         List<WaveSite> sites = [new("canary", 3, FollowState.Ready), new("shop", Head.LastWave, FollowState.NotHeard)];

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Fleets.State;
 using Cheops.Proto.Scopes;
 
@@ -7,20 +8,24 @@ namespace Cheops.Tests.Unit.Fleets;
 /// <summary>What editions cost the lines of a chain. Three shops are reachable, the author is not, and 60 % of the shops sleep.</summary>
 public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
 {
+    private const string Settings = "/api/v1/namespaces/till/configmaps/settings";
+
     private readonly FleetWorld _world = new(seed: 1);
 
     private WorldSite Office => _world.Sites["office"];
 
-    [Fact]
-    public void An_edition_passes_each_line_once() =>
-        _world.Simulator.Run(() => LiveAsync(30, atAuthorMax: 500_000), TimeSpan.FromHours(1));
+    [Theory]
+    [InlineData(0)]
+    [InlineData(500)]
+    public void An_edition_passes_each_line_once(int overrides) =>
+        _world.Simulator.Run(() => LiveAsync(30, overrides, atAuthorMax: 500_000), TimeSpan.FromHours(1));
 
     [Fact]
     [Trait("Tier", "long")]
     public void So_it_does_with_thousands_of_shops() =>
-        _world.Simulator.Run(() => LiveAsync(2_000, atAuthorMax: 2_500_000), TimeSpan.FromHours(1));
+        _world.Simulator.Run(() => LiveAsync(2_000, overrides: 500, atAuthorMax: 2_500_000), TimeSpan.FromHours(1));
 
-    private async Task LiveAsync(int count, int atAuthorMax)
+    private async Task LiveAsync(int count, int overrides, int atAuthorMax)
     {
         _world.Add("office", isAdmin: true).Start();
         _world.SharedLabels = Office.Labels;
@@ -28,6 +33,8 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
         Office.Labels.Sign(shops.Index().ToDictionary(one => one.Item.Name, one => Labels.Parse(WaveOf(one.Index, count))!));
         Office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Sought);
         for (var at = 0; at < 200; at++) await Office.Service.WriteAsync($"/v1/items/item-{at}", Encoding.UTF8.GetBytes($"price {at}"));
+        await Office.Service.WriteAsync(Settings, [.. """{"store":"0000"}"""u8]);
+        if (overrides > 0) await OverrideAsync(Enumerable.Range(0, overrides));
         await WakeAsync(shops);
 
         var sleepers = shops[^(count * 6 / 10)..];
@@ -39,9 +46,18 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
 
         await CountAsync("waking after three editions", sleepers, 140_000, atAuthorMax, () => Task.CompletedTask);
         await CountAsync("one price", shops, 20_000, atAuthorMax, () => Office.Service.WriteAsync("/v1/items/item-7", [.. "price 1"u8]));
+        await CountAsync("one override", shops, 20_000, atAuthorMax, () => OverrideAsync([7], first: 9_000));
+        Assert.Equal("""{"store":"9007"}"""u8.ToArray(), shops[7].Things[Settings]);
         Assert.Equal(0, _world.LinksOpened);
         Assert.Empty(_world.Broken);
     }
+
+    private Task OverrideAsync(IEnumerable<int> shops, int first = 1_000) =>
+        Office.Commands.Changes.RunAsync(FleetWorld.FleetName, "override", new()
+    {
+        Overrides = [.. shops.Select(
+            at => new OverrideInfo { Resource = Settings, Site = $"shop-{at:0000}", Field = "store", Value = $"\"{first + at}\"" })],
+    });
 
     private static string WaveOf(int shop, int count) =>
         shop is 3 or 4 ? "kind=shop,wave=1" : shop > 4 && shop < 5 + (count / 10) ? "kind=shop,wave=2" : "kind=shop";

@@ -26,6 +26,12 @@ internal sealed record ApiRoute(string Method, string Path, string Summary, ApiR
     /// <summary>What the request's body has; empty for none.</summary>
     public string Body { get; init; } = "";
 
+    /// <summary>The record of a body in JSON; null for none.</summary>
+    public Type? JsonBody { get; init; }
+
+    /// <summary>Whether a read needs the right to give commands.</summary>
+    public bool IsConfidential { get; init; }
+
     public bool Matches(string method, string path) => method == Method && path.Split('/') is var given && Path.Split('/') is var own
         && given.Length == own.Length && own.Zip(given).All(pair => pair.First == pair.Second || pair.First.StartsWith('{'));
 }

@@ -202,10 +202,23 @@ internal static class ApiRoutes
         new("GET", V1 + "fleets", "List fleets (cheops fleets)", Ok<FleetsResponse>()),
         new(
             "GET", V1 + "fleets/{name}", "One fleet (cheops fleets NAME)", Ok<FleetInfo>(),
-            Text("site", "The site to ask instead, whose `here` has its service's text. Only for those who may give commands."))
+            Text("site", "The site to ask instead, whose `here` has its service's text. Only for those who may give commands."),
+            Text("view", "`all` names every site and the whole history. With `polled`, which sites are down may be a minute old."))
         {
             Description = "An admin site asks the fleet's author.",
         },
+        new("GET", V1 + "fleets/{name}/overrides", "List a fleet's overrides (cheops fleets override)", Ok<OverridesResponse>())
+        {
+            IsConfidential = true,
+        },
+        FleetChange("override", "Set or remove overrides"),
+        FleetChange("set", "Change a fleet's settings, or create it"),
+        FleetChange("pause", "Pause a fleet"),
+        FleetChange("resume", "End a fleet's pause"),
+        FleetChange("pin", "Hold sites at their edition"),
+        FleetChange("unpin", "Let pinned sites follow again"),
+        FleetChange("drop-hook", "Stop keeping a sync hook"),
+        FleetChange("delete", "Delete a fleet"),
         new("POST", V1 + "fleets/{name}/proceed", "Let a roll-out proceed (cheops fleets proceed)", Ok<FleetInfo>()),
         new("POST", V1 + "fleets/{name}/take", "Make this site the author (cheops fleets take)", Ok<FleetTakenResponse>()),
         new(
@@ -227,6 +240,12 @@ internal static class ApiRoutes
     ];
 
     public static ApiRoute? Find(string method, string path) => Array.Find(All, route => route.Matches(method, path));
+
+    private static ApiRoute FleetChange(string verb, string summary) =>
+        new("POST", $"{V1}fleets/{{name}}/{verb}", $"{summary} (cheops fleets {verb})", Ok<FleetChangedResponse>())
+        {
+            JsonBody = typeof(FleetChangeRequest),
+        };
 
     private static ApiResult[] Ok<T>() => [new(200, "Success.", typeof(T))];
 

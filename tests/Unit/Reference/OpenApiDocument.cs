@@ -89,7 +89,8 @@ internal static class OpenApiDocument
 
     private static JsonObject OperationOf(ApiRoute route, ApiSchemas schemas)
     {
-        var (isRead, segments) = (route.Method == "GET", route.Path.Replace(ApiRoutes.V1, "", StringComparison.Ordinal).Split('/'));
+        var (isRead, segments) =
+            (route is { Method: "GET", IsConfidential: false }, route.Path.Replace(ApiRoutes.V1, "", StringComparison.Ordinal).Split('/'));
         var words = segments.Select(segment => segment.Trim('{', '}')).Where(word => word.Length > 0).DefaultIfEmpty("dashboard");
         var responses = new JsonObject();
         foreach (var result in route.Results) responses[$"{result.Status}"] = ResponseOf(result, schemas);
@@ -108,6 +109,8 @@ internal static class OpenApiDocument
             ["parameters"] = new JsonArray([.. parameters]),
             ["responses"] = responses,
         };
+        if (route.JsonBody is { } record)
+            operation["requestBody"] = new JsonObject { ["content"] = new JsonObject { ["application/json"] = Media(schemas.Of(record)) } };
         if (route.Body.Length == 0) return operation;
         var content = new JsonObject { ["text/plain"] = Media(schemas.Of(typeof(string))) };
         operation["requestBody"] = new JsonObject { ["description"] = route.Body, ["required"] = true, ["content"] = content };
