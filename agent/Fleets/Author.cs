@@ -192,10 +192,7 @@ internal sealed class Author
     /// <summary>Records that a user has deleted what is at an address, and all within it.</summary>
     public void Delete(string address)
     {
-        // Tools delete their hooks and records as a matter of course.
-        var isReturn = !Head.IsStable && Draft.Find(address)?.Is(EntryMarks.Run | EntryMarks.Hook | EntryMarks.Record) == false
-            && Review.StableAt(address) is null && Review.Differs(address);
-        Record(DraftChange.Of(DraftChangeKind.Delete, address) with { IsReturn = isReturn });
+        Record(DraftChange.Of(DraftChangeKind.Delete, address) with { IsReturn = !Head.IsStable && Review.IsReturn(address, null) });
         if (_fleet.Holdings.At(address) is { } beyond) _fleet.Holdings.Release(beyond);
     }
 

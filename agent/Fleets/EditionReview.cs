@@ -16,7 +16,7 @@ internal sealed class EditionReview(FleetParts parts, Fleet fleet, Edition newes
         field ??= newest.Overrides.IsEmpty ? [] : TargetsIn(parts, fleet, newest).DroppedSince(TargetsIn(parts, fleet, stable));
 
     /// <summary>Whether it brings or changes a workload, at any site.</summary>
-    public bool WorkloadsDiffer => _workloadsDiffer ??= newest.Entries.Any(entry => entry.Is(EntryMarks.RollsOut) && Differs(entry.Address)
+    public bool WorkloadsDiffer => _workloadsDiffer ??= newest.Entries.Any(entry => entry.Is(EntryMarks.RollsOut) && Differs(entry)
         && FactsOf(parts, fleet, entry)?.IsWorkload != false);
 
     /// <summary>Why it halts before its first wave.</summary>
@@ -33,12 +33,13 @@ internal sealed class EditionReview(FleetParts parts, Fleet fleet, Edition newes
     public static ContentFacts? FactsOf(FleetParts parts, Fleet fleet, Entry entry) =>
         fleet.Editions.Read(entry.Content) is { } content ? parts.Contents.FactsOf(content) : null;
 
-    /// <summary>The resource that exists at an address in the stable edition; null for none.</summary>
-    public Entry? StableAt(string address) => At(stable, address);
-
-    /// <summary>Whether the two editions differ in a resource, or in its overrides.</summary>
-    public bool Differs(string address) =>
-        At(newest, address)?.Content != At(stable, address)?.Content || !HasStableOverrides(address, newest.Overrides);
+    /// <summary>Whether a write gives a resource its stable state again, which this edition has left.</summary>
+    /// <param name="address">The resource.</param>
+    /// <param name="written">Its new entry; null for its deletion.</param>
+    /// <remarks>Tools write and delete their runs, hooks and records as a matter of course.</remarks>
+    public bool IsReturn(string address, Entry? written) => At(newest, address) is var rolling
+        && (written ?? rolling)?.Is(EntryMarks.Run | EntryMarks.Hook | EntryMarks.Record) == false
+        && AreSame(written, At(stable, address)) && !AreSame(written, rolling);
 
     /// <summary>Whether some overrides say of a resource what the stable ones do.</summary>
     public bool HasStableOverrides(string address, IEnumerable<Override> overrides)
@@ -49,6 +50,12 @@ internal sealed class EditionReview(FleetParts parts, Fleet fleet, Edition newes
         Dictionary<OverrideKey, Override> Of(IEnumerable<Override> all) =>
             all.Where(one => one.Key.Address == address).ToDictionary(static one => one.Key);
     }
+
+    private bool Differs(Entry entry) => !AreSame(entry, At(stable, entry.Address)) || !HasStableOverrides(entry.Address, newest.Overrides);
+
+    private bool AreSame(Entry? one, Entry? other) => one?.Content == other?.Content || (one is not null && other is not null
+        && fleet.Editions.Read(one.Content) is { } first && fleet.Editions.Read(other.Content) is { } second
+        && parts.Contents.HaveSameValues(first, second));
 
     private static Entry? At(Edition edition, string address) =>
         edition.Entries.LastOrDefault(entry => entry.Address == address && entry.Removed == 0);

@@ -22,11 +22,18 @@ internal static class FleetInfos
 {
     private const int PolledAgeMaxMs = 60_000;
 
+    /// <summary>How long a description waits for neighbours. One that hangs must not keep a person from the rest.</summary>
+    private const int PresenceWaitMs = 1_500;
+
     /// <summary>A fleet as this site knows it. Its author first asks which sites are up.</summary>
     public static async Task<FleetInfo> OfAsync(FleetParts parts, Fleet fleet, FleetView view)
     {
         if (fleet.Author is { Head: var head, Waves: var waves })
-            await waves.Presence.RefreshAsync(head, waves.Sites(head), view == FleetView.Polled ? PolledAgeMaxMs : Presence.AgeMaxMs);
+        {
+            await waves.Presence.JoinRefreshAsync(head, waves.Sites(head), view == FleetView.Polled ? PolledAgeMaxMs : Presence.AgeMaxMs)
+                .OrCancelled(TimeSpan.FromMilliseconds(PresenceWaitMs), parts.Time, parts.Closing).Ended();
+        }
+
         return Of(parts, fleet, view);
     }
 

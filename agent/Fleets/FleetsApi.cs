@@ -63,9 +63,8 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         var commands = open();
         if (below is [])
         {
-            var all = new List<FleetInfo>();
-            foreach (var fleet in commands?.Site.All ?? [])
-                all.Add(await FleetInfos.OfAsync(commands!.Site.Parts, fleet, FleetView.Polled));
+            var all = await Task.WhenAll(
+                commands?.Site.All.Select(fleet => FleetInfos.OfAsync(commands.Site.Parts, fleet, FleetView.Polled)) ?? []);
             return new FleetsResponse { Site = trust.Site, Fleets = [.. all.Where(static one => one.State != FleetInfo.Deleted)] };
         }
 

@@ -32,6 +32,9 @@ internal interface IFleetContents
     /// <summary>Null for a content that this site cannot read.</summary>
     ContentFacts? FactsOf(ReadOnlyMemory<byte> content);
 
+    /// <summary>Whether a follower has nothing to write between two contents. Their bytes also have a status and a version.</summary>
+    bool HaveSameValues(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other);
+
     /// <summary>A content with a site's values. Null when that would be too large.</summary>
     byte[]? With(ReadOnlyMemory<byte> content, List<SiteValue> edits);
 }

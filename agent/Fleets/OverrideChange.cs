@@ -21,6 +21,7 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
 
     private readonly OverrideTargets _draft = EditionReview.TargetsIn(parts, author.Fleet, author.Snapshot());
     private readonly List<string> _warnings = [];
+    private readonly HashSet<string> _unknown = new(StringComparer.Ordinal);
 
     private readonly Dictionary<string, Labels> _sites = author.Waves.Sites(author.Head)
         .ToDictionary(static site => site.Name, site => parts.Labels.Of(site.Name), StringComparer.Ordinal);
@@ -133,11 +134,9 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
     private List<Override> Removals(OverrideInfo asked)
     {
         var key = KeyOf(asked, out _);
+        if (author.Draft.Overrides.ContainsKey(key)) return [new(key, "")];
         List<Override> found =
-        [
-            .. author.Draft.Overrides.Keys.Where(one => key.Field.Length == 0 ? one with { Field = "" } == key : one == key)
-                .Select(static one => new Override(one, "")),
-        ];
+            [.. author.Draft.Overrides.Keys.Where(one => one with { Field = "" } == key).Select(static one => new Override(one, ""))];
         return found.Count > 0 ? found : throw new FleetException(
             404, "the fleet has no override of "
                 + $"{Printable.Line(key.Field.Length > 0 ? key.ToString() : $"{key.Address} for {key.Sites}")}. "
@@ -147,7 +146,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
     private OverrideKey KeyOf(OverrideInfo asked, out bool isEncoded)
     {
         var (site, resource) = (asked.Site ?? "", asked.Resource);
-        if (resource is not ['/', _, ..] || resource.Length > Bounds.TargetSizeMax / 4 || resource.AsSpan().ContainsAny("?# \t\r\n"))
+        if (resource is not ['/', _, ..] || resource.Length > Bounds.TargetSizeMax / 4
+            || resource.Any(static one => one is '?' or '#' or <= ' '))
             throw Mistake($"'{Printable.Line(resource)}' is no path of a resource, such as /api/v1/namespaces/till/configmaps/settings");
         if (asked.Site is not null && (!ScopeParser.IsName(site) || asked.Labels is not null))
             throw Mistake("an override is for one site's name, or for labels");
@@ -196,7 +196,7 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
             throw Mistake($"the value of {key.Field} must be a string");
         if (key.Site == parts.Site) _warnings.Add($"{key.Site} is the author, and its replica gets no override");
         else if (key.Site.Length > 0 && !_sites.ContainsKey(key.Site))
-            _warnings.Add($"{key.Site} is no site of the fleet yet{NearestName.Hint(key.Site, [.. _sites.Keys])}");
+            WarnOfUnknown(key.Site, $"{key.Site} is no site of the fleet yet", _sites.Keys);
 
         var made = new Override(key, value?.ToJsonString() ?? "null") { IsEncoded = isEncoded, Replaces = ReplacedBy(asked, key, path) };
         if (made.Value.Length > Override.ValueSizeMax || made.Replaces.Length > Override.ValueSizeMax)
@@ -223,9 +223,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         var (address, field) = (made.Key.Address, made.Key.Field);
         if (_draft.EntryAt(address) is not { } entry)
         {
-            var hint =
-                NearestName.Hint(address, [.. _draft.Edition.Entries.Select(static one => one.Address).Where(one => one != address)]);
-            _warnings.Add($"the fleet has no resource {address} yet, so the override waits for it{hint}");
+            var known = _draft.Edition.Entries.Select(static one => one.Address).Where(one => one != address);
+            WarnOfUnknown(address, $"the fleet has no resource {address} yet, so the override waits for it", known);
             return;
         }
 
@@ -243,6 +242,12 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         else if (path.Find(document, out var present, out _) == TargetState.Present && value is not null
             && KindOf(present!) != KindOf(value))
             _warnings.Add($"{field} of {address} is {KindOf(present!)}, and the override makes it {KindOf(value)}");
+    }
+
+    // The search for a likely name is slow, and a file may have thousands of unknown ones.
+    private void WarnOfUnknown(string name, string warning, IEnumerable<string> known)
+    {
+        if (_unknown.Add(name)) _warnings.Add(warning + (_unknown.Count <= NamedMax ? NearestName.Hint(name, [.. known]) : ""));
     }
 
     private static string KindOf(JsonNode value) => value.GetValueKind() switch

@@ -17,6 +17,7 @@ internal sealed class Presence(FleetParts parts)
     private const int AskedAtOnceMax = 16;
 
     private readonly ConcurrentDictionary<int, Heard> _heard = new();
+    private volatile Task _forPeople = Task.CompletedTask;
 
     /// <summary>What the neighbours have said of one wave, when, and while which wave of which edition was open.</summary>
     private sealed record Heard(HashSet<string> Sites, long At, (EditionName Edition, int Wave, Halt Halt) Stage);
@@ -32,6 +33,10 @@ internal sealed class Presence(FleetParts parts)
             .Where(site => parts.Labels.Of(site) is var labels && Head.WaveOf(labels) == wave && selector.Matches(labels));
         return Packing.Pack(new EntryWriter().Texts([.. sites]).Written.Span);
     }
+
+    /// <summary>Like <see cref="RefreshAsync"/>, but clients that come while the neighbours are asked share those calls.</summary>
+    public Task JoinRefreshAsync(Head head, List<WaveSite> sites, int ageMaxMs) =>
+        _forPeople is { IsCompleted: false } running ? running : _forPeople = RefreshAsync(head, sites, ageMaxMs);
 
     /// <summary>Asks for each wave with some sites, unless a recent response is at hand.</summary>
     /// <returns>The new <see cref="Awake"/>.</returns>

@@ -82,21 +82,25 @@ internal sealed class WaveKeeper(FleetParts parts, Fleet fleet, SmallFiles files
         if (Rollout.WithHalt(head, sites) is var halted && halted.Halt != head.Halt) return (head, halted);
         if (head is { Halt: Halt.None, Settings.AtOnce: > 0 } && await AdmitAsync(head, sites) is { } admitting) return (head, admitting);
 
+        return (head, await PassesAsync(head, sites, author.Review) ? Rollout.Pass(head, sites, parts.NowUnixMs) : null);
+    }
+
+    private async Task<bool> PassesAsync(Head head, List<WaveSite> sites, EditionReview review)
+    {
         var wave = sites.FindAll(site => site.Wave == head.Wave);
         var isAwaited = wave.Exists(static site => site.State == FollowState.Working) || await IsAnyAwaitedAsync(head, wave);
         var isReady = !isAwaited && Rollout.MayPass(head, sites);
-        var soakMs = isReady && wave.Count > 0 ? head.Settings.SoakMs(head.Wave, () => author.Review.WorkloadsDiffer) : 0;
+        var soakMs = isReady && wave.Count > 0 ? head.Settings.SoakMs(head.Wave, () => review.WorkloadsDiffer) : 0;
 
         // A site that is down cannot say that its workloads have failed. So the wave soaks only while a ready one is up.
-        var isUnseen = soakMs > 0 && await AwakeAsync(head, wave) is var awake
-            && !wave.Exists(site => site.IsReady && awake.Contains(site.Name));
-        NoteSoak(head, isReady && !isUnseen, soakMs);
-        var passes = _soak is not null && !(SoakLeft > TimeSpan.Zero);
+        var isSeen = soakMs == 0
+            || (await AwakeAsync(head, wave)).Overlaps(wave.Where(static site => site.IsReady).Select(static site => site.Name));
+        NoteSoak(head, isReady && isSeen, soakMs);
         (IsWaiting, _still) = (isAwaited || soakMs > 0 || head.Settings.GatesSites, isAwaited || _soak is not null ? null : head);
 
         // A wave awaits a window only while such a site is up.
         if (StandsStill && head.Settings.Window is not null) await AwakeAsync(head, wave);
-        return (head, passes ? Rollout.Pass(head, sites, parts.NowUnixMs) : null);
+        return _soak is not null && !(SoakLeft > TimeSpan.Zero);
     }
 
     private Task<HashSet<string>> AwakeAsync(Head head, IEnumerable<WaveSite> sites) =>

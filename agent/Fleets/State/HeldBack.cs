@@ -7,14 +7,15 @@ namespace Cheops.Agent.Fleets.State;
 /// <param name="holdingOf">What the site has of the resource with an id.</param>
 internal sealed class HeldBack(Func<Entry, string> releaseOf, Func<long, Holding?> holdingOf)
 {
-    private readonly List<Entry> _entries = [];
+    private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
+    private readonly HashSet<long> _names = [];
     private readonly HashSet<long> _refused = [];
     private readonly HashSet<string> _releases = new(StringComparer.Ordinal);
 
     public bool IsEmpty => _entries.Count == 0;
 
     /// <summary>How many resources wait for the refused ones.</summary>
-    public int Waiting => _entries.DistinctBy(static entry => entry.Address).Count(entry => !_refused.Contains(entry.Id));
+    public int Waiting => _entries.Values.Count(entry => !_refused.Contains(entry.Id));
 
     public void Refuse(Entry entry)
     {
@@ -33,9 +34,7 @@ internal sealed class HeldBack(Func<Entry, string> releaseOf, Func<long, Holding
         }
 
         var entry = step.Entry;
-        var isHeld = _entries.Exists(other => other.Address == entry.Address || (step.Kind == FollowStepKind.Delete
-                ? holdingOf(other.Id) is { Exists: true } held && Needs(held.Entry, entry)
-                : Needs(entry, other)))
+        var isHeld = _entries.ContainsKey(entry.Address) || (step.Kind == FollowStepKind.Delete ? IsStillNeeded(entry) : Depends(entry))
             || (_releases.Count > 0 && _releases.Contains(releaseOf(entry)));
         if (isHeld) Add(entry);
         return isHeld;
@@ -45,12 +44,16 @@ internal sealed class HeldBack(Func<Entry, string> releaseOf, Func<long, Holding
     public bool Stops(FollowStep step) =>
         step.Kind == FollowStepKind.AwaitRun && (_refused.Contains(step.Entry.Id) || releaseOf(step.Entry).Length == 0);
 
-    private static bool Needs(Entry entry, Entry other) => Entry.NameOf(other.Address) is var name
-        && (entry.IsBelow(other.Address) || entry.Needs.Contains(name) || entry.Containers.Contains(name));
+    private bool Depends(Entry entry) => entry.Needs.Concat(entry.Containers).Any(_names.Contains) || _entries.Keys.Any(entry.IsBelow);
+
+    // The site keeps the former state of what is held back.
+    private bool IsStillNeeded(Entry deleted) => Entry.NameOf(deleted.Address) is var name
+        && _entries.Values.Any(one => holdingOf(one.Id) is { Exists: true } held && held.Entry.DependsOn(deleted.Address, name));
 
     private void Add(Entry entry)
     {
-        _entries.Add(entry);
+        _entries.TryAdd(entry.Address, entry);
+        _names.Add(Entry.NameOf(entry.Address));
         if (releaseOf(entry) is { Length: > 0 } release) _releases.Add(release);
     }
 }

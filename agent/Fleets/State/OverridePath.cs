@@ -26,7 +26,7 @@ internal sealed class OverridePath
         public override string ToString() => Position >= 0 ? string.Create(CultureInfo.InvariantCulture, $"[{Position}]")
             : KeyValue is not null ? $"[{Name}={KeyValue}]"
             : Name.Contains("']", StringComparison.Ordinal) ? $"[\"{Name}\"]"
-            : Name.Length == 0 || Name.AsSpan().ContainsAny(".[]=' ") || Name != Name.Trim() ? $"['{Name}']"
+            : Name.Length == 0 || Name.Any(static one => one is '.' or '[' or ']' or '=' || char.IsWhiteSpace(one)) ? $"['{Name}']"
             : $".{Name}";
 
         /// <summary>The positions in a list that it names.</summary>

@@ -346,11 +346,14 @@ internal sealed class AuthorWrites(
         var isLasting = write.ResourceProfile is { IsContainer: true } or { Copy.HoldsData: true };
         var seen = new HashSet<string> { address };
         if (await RecordCascadeAsync(author, write, address, seen) is { State: not StepState.Done } unread) return unread;
+        var unkept = author.Draft.Find(address) is { IsSyncHook: true, Revision: 0 }
+            ? $"the fleet does not keep this hook, since {context.Site} has not seen it succeed. Sites that have not run it skip it"
+            : "";
         author.Delete(address);
         var why = isInFleet
             ? "the resource holds data or other resources, so a fleet does not delete it at other sites"
             : $"the resource is not in the fleet {author.Head.Name}";
-        string[] warnings = [WarningOfHidden(author), WriterBook.WarningOfDeletion(author, Actor.Of(write), seen)];
+        string[] warnings = [unkept, WarningOfHidden(author), WriterBook.WarningOfDeletion(author, Actor.Of(write), seen)];
         return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting)
             ? new(StepState.Done, string.Join(". ", warnings.Where(static one => one.Length > 0)))
             : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: {why}");

@@ -50,7 +50,7 @@ internal sealed class ContentCapture(
 
         var (address, body) = (records.AddressOf(record.Key), original.Read!.Reply.Response!.Body);
         var role = kind.Rules.Resources.RoleInRelease(address, original.Content.Item);
-        if (role.IsOtherHook || (role.IsHook && author.Draft.IsUninstalling))
+        if (StaysAtAuthor(role, author.Draft))
             return new(StepState.Shared, $"{record.Key.MetaId} is a hook that stays at {context.Site}: no other site of the fleet runs it");
 
         var known = author.Draft.Find(address);
@@ -73,7 +73,7 @@ internal sealed class ContentCapture(
         var marks = MarksOf(kind, original, role);
         var entry = new Entry(address, hash, marks)
         {
-            Release = role.Release ?? SyncReleaseOf(address, marks, role),
+            Release = ReleaseOf(address, marks, role),
             Revision = role.Revision,
             Containers = [.. needs.Where(static need => need.Reference is null).Take(Entry.ContainersMax).Select(NameOf)],
             Needs = [.. needs.Where(static need => need.Reference is not null).Take(Entry.NeedsMax).Select(NameOf)],
@@ -83,7 +83,7 @@ internal sealed class ContentCapture(
         {
             Release = role.State,
             Chart = Quotes.Cut(Printable.Line(kind.Rules.Resources.ChartOf(address, original.Content.Item)), EditionNote.TextLengthMax),
-            IsReturn = IsReturn(author, entry, role, other => HasSameValues(kind, record, other, content)),
+            IsReturn = IsReturn(author, entry, role),
         };
         author.Write(change, (replica with { Actor = content.Actor, Expires = expires }).Encode());
         return known?.Content == hash ? Unchanged(write, kind) : new(StepState.Done, warning);
@@ -115,22 +115,21 @@ internal sealed class ContentCapture(
         if (!hash.IsNone) author.Write(new(DraftChangeKind.Update, new(address, hash, EntryMarks.Lasting | EntryMarks.Brought)), default);
     }
 
-    private static string SyncReleaseOf(string address, EntryMarks marks, ReleaseRole role) =>
+    // A hook may be for upgrades and for the uninstall.
+    private static bool StaysAtAuthor(ReleaseRole role, Draft draft) => role.IsOtherHook || (role.IsHook && draft.IsUninstalling);
+
+    private static string ReleaseOf(string address, EntryMarks marks, ReleaseRole role) =>
         role.SyncHook is { } name && marks.HasFlag(EntryMarks.Run)
             ? $"{Entry.SyncPrefix}{address[..(address.LastIndexOf('/') + 1)]}{name}"
-            : "";
+            : role.Release ?? "";
 
     // The rollback of a revision that has failed here goes back to what is rolling out already.
-    private static bool IsReturn(Author author, Entry entry, ReleaseRole role, Predicate<FleetContent> hasSameValues)
+    private static bool IsReturn(Author author, Entry entry, ReleaseRole role)
     {
         if (author.Head.IsStable) return false;
         if (role.IsRollback)
             return !author.Draft.Holds.Any(hold => hold.Record.Release == role.Release && hold.State == ReleaseState.Failed);
-        return !entry.Is(EntryMarks.Run | EntryMarks.Hook | EntryMarks.Record) && IsSameIn(author.Review.Stable)
-            && !IsSameIn(author.Review.Newest);
-
-        bool IsSameIn(Edition edition) => edition.Entries.LastOrDefault(one => one.Address == entry.Address) is { } other
-            && FleetContent.Decode(author.Fleet.Editions.Read(other.Content)) is { } content && hasSameValues(content);
+        return author.Review.IsReturn(entry.Address, entry);
     }
 
     // The executor's record of a new resource is not the fleet's.
@@ -283,11 +282,8 @@ internal sealed class ContentCapture(
     private bool IsSame(ResourceProfile kind, ReplicantRecord record, FleetContent before, FleetContent now) =>
         before.Actor.IsSameAs(now.Actor) && before.Create.Target == now.Create.Target
             && before.Create.Body.Span.SequenceEqual(now.Create.Body.Span)
+        && before.Pins.Span.SequenceEqual(now.Pins.Span)
         && (before.Repair.RepairedFields() is not { } named || now.Repair.RepairedFields()?.IsSubsetOf(named) == true)
-        && HasSameValues(kind, record, before, now);
-
-    private bool HasSameValues(ResourceProfile kind, ReplicantRecord record, FleetContent before, FleetContent now) =>
-        before.Pins.Span.SequenceEqual(now.Pins.Span)
         && ResourceContent.Decode(before.Repair.Body.Span) is { } former && ResourceContent.Decode(now.Repair.Body.Span) is { } present
         && instance.Contents.Compare(kind, record.Key, null, [], former, present).Differences().IsEmpty;
 }

@@ -42,6 +42,15 @@ internal sealed class FleetContents(ReplicationContext context, ResourceIndex in
     }
 
     /// <inheritdoc/>
+    public bool HaveSameValues(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other) =>
+        FleetContent.Decode(one) is { } first && FleetContent.Decode(other) is { } second && context.ResourceOf(first.Create) is { } kind
+        && ResourceContent.Decode(first.Repair.Body.Span) is { } own && ResourceContent.Decode(second.Repair.Body.Span) is { } wanted
+        && PinnedFields.AreIn(JsonTree.TryParse(first.Pins.Span) ?? new JsonObject(), wanted.Item)
+        && PinnedFields.AreIn(JsonTree.TryParse(second.Pins.Span) ?? new JsonObject(), own.Item)
+        && new ContentComparison(kind, AdoptedRecord.IsNamedByClients(kind, first.Repair.Replicant.MetaId), [], own, wanted)
+            .Differences().IsEmpty;
+
+    /// <inheritdoc/>
     public byte[]? With(ReadOnlyMemory<byte> content, List<SiteValue> edits)
     {
         var copy = FleetContent.Decode(content)!;

@@ -52,12 +52,12 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
         Assert.Empty(_world.Broken);
     }
 
-    private Task OverrideAsync(IEnumerable<int> shops, int first = 1_000) =>
-        Office.Commands.Changes.RunAsync(FleetWorld.FleetName, "override", new()
+    private async Task OverrideAsync(IEnumerable<int> shops, int first = 1_000)
     {
-        Overrides = [.. shops.Select(
-            at => new OverrideInfo { Resource = Settings, Site = $"shop-{at:0000}", Field = "store", Value = $"\"{first + at}\"" })],
-    });
+        var all = shops.Select(
+            at => new OverrideInfo { Resource = Settings, Site = $"shop-{at:0000}", Field = "store", Value = $"\"{first + at}\"" });
+        await Office.Commands.Changes.RunAsync(FleetWorld.FleetName, "override", new() { Overrides = [.. all] });
+    }
 
     private static string WaveOf(int shop, int count) =>
         shop is 3 or 4 ? "kind=shop,wave=1" : shop > 4 && shop < 5 + (count / 10) ? "kind=shop,wave=2" : "kind=shop";

@@ -74,6 +74,8 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
 
     public ContentFacts? FactsOf(ReadOnlyMemory<byte> content) => new(JsonTree.TryParse(content.Span) as JsonObject);
 
+    public bool HaveSameValues(ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other) => one.Span.SequenceEqual(other.Span);
+
     public byte[]? With(ReadOnlyMemory<byte> content, List<SiteValue> edits)
     {
         var document = FactsOf(content)!.Document!;
