@@ -53,5 +53,17 @@ internal sealed class OpenStackResources(IResourceRules others) : IResourceRules
     public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => others.RoleInRelease(itemPath, resource);
 
     /// <inheritdoc/>
+    public string? ReleaseOfRecord(string itemPath) => others.ReleaseOfRecord(itemPath);
+
+    /// <inheritdoc/>
+    public string ChartOf(string itemPath, JsonObject resource) => others.ChartOf(itemPath, resource);
+
+    /// <inheritdoc/>
+    public bool RemoveToolState(JsonObject resource) => others.RemoveToolState(resource);
+
+    /// <inheritdoc/>
+    public (string Encoded, string Text)? Base64MembersOf(string itemPath) => others.Base64MembersOf(itemPath);
+
+    /// <inheritdoc/>
     public string? AdviseOnConflict(string itemPath) => others.AdviseOnConflict(itemPath);
 }
