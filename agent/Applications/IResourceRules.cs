@@ -54,15 +54,15 @@ public interface IResourceRules
     ReleaseRole RoleInRelease(string itemPath, JsonObject resource);
 
     /// <summary>The release whose record has a path; null for any other path.</summary>
-    string? ReleaseOfRecord(string itemPath) => null;
+    string? ReleaseOfRecord(string itemPath);
 
     /// <summary>The name and the version of the chart that a resource comes from, with a space between them; empty for none.</summary>
-    string ChartOf(string itemPath, JsonObject resource) => "";
+    string ChartOf(string itemPath, JsonObject resource);
 
     /// <summary>Removes what a deployment tool has put into a resource for its own site, and will take out only there.</summary>
     /// <returns>Whether there was any.</returns>
-    bool RemoveToolState(JsonObject resource) => false;
+    bool RemoveToolState(JsonObject resource);
 
     /// <summary>The member whose values are in Base64, and the one by which users write them as text; null for none.</summary>
-    (string Encoded, string Text)? Base64MembersOf(string itemPath) => null;
+    (string Encoded, string Text)? Base64MembersOf(string itemPath);
 }

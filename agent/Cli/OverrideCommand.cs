@@ -16,7 +16,7 @@ internal static class OverrideCommand
     private static readonly Option Labels = new("--labels", "KEY=VALUE,…", "for the sites with these labels (default: all sites)");
 
     private static readonly Option Replaces =
-        new("--replaces", "JSON", "the value that a field with a position has in the fleet (default: the present one)");
+        new("--replaces", "JSON", "the value that a field with a position has in the fleet (default: the one when it was first set)");
 
     private static readonly Option File = new("--file", "FILE", "read the overrides from a JSON file, or from standard input for -")
     {

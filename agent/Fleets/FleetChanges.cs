@@ -121,7 +121,9 @@ internal sealed class FleetChanges(FleetCommands commands)
     private static FleetChangedResponse DropHook(Author author, FleetChangeRequest request)
     {
         var kept = author.Snapshot().Entries.Where(static entry => entry is { IsSyncHook: true, Removed: not 0 }).ToList();
-        var named = kept.FindAll(hook => request.Hook == hook.Address || request.Hook == hook.Address[hook.Collection.Length..]);
+        var named = kept.FindAll(hook => request.Hook is ['/', ..]
+            ? request.Hook == hook.Address
+            : request.Hook?.Split('/')[^1] == hook.Address[hook.Collection.Length..]);
         if (named is not [var dropped])
         {
             throw named.Count > 1

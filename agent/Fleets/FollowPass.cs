@@ -20,6 +20,14 @@ internal sealed class FollowPass(FleetParts parts, Fleet fleet, FollowSteps step
     /// <param name="plan">Their plan; null for steps that are no edition's.</param>
     public async Task<StepResult> RunAsync(List<FollowStep> all, FollowPlan? plan)
     {
+        // These refusals are known beforehand, so nothing of their releases is begun.
+        var unusable = all.Where(step => step.Kind == FollowStepKind.Write && fleet.SiteEdition.Refusals.ContainsKey(step.Entry.Address));
+        foreach (var step in unusable)
+        {
+            _refusals.Add(await steps.RunAsync(step));
+            Held.Refuse(step.Entry);
+        }
+
         foreach (var step in all)
         {
             parts.Closing.ThrowIfCancellationRequested();

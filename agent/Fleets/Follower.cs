@@ -113,7 +113,7 @@ internal sealed class Follower
         var result = author is { IsUnsettled: true }
             ? new(StepState.Waiting, "the result of a write is not known yet")
             : await PassAsync(edition);
-        var (troubles, ownFields) = (await FindBrokenAsync(), Progress.OwnFields);
+        var (troubles, ownFields) = (await FindBrokenAsync(result.State == StepState.Waiting ? edition : null), Progress.OwnFields);
         var told = troubles.Count > 0 && result.State != StepState.Failed ? new(StepState.Failed, FirstOf(troubles)) : result;
         Set(Progress with
         {
@@ -134,13 +134,15 @@ internal sealed class Follower
         return result.State == StepState.Failed ? WorkResult.Retry : WorkResult.Done;
     }
 
-    // A site that had failed must not be ready after a start only because it has not looked yet.
-    private async Task<List<string>> FindBrokenAsync()
+    // An edition that is under way is not judged by the workloads that it has yet to change. It may be their rollback.
+    private async Task<List<string>> FindBrokenAsync(Edition? underWay)
     {
         Workloads.Review();
+
+        // A site that had failed must not be ready after a start only because it has not looked yet.
         foreach (var held in _hasStartedBroken ? Workloads.Watched : []) await Workloads.LookAsync(held, wasBroken: true);
         _hasStartedBroken = false;
-        return Workloads.Troubles;
+        return Workloads.TroublesOf(held => underWay?.Entries.Any(entry => entry.Id == held.Id && held.IsAt(entry)) != false);
     }
 
     // Deletes or releases what the site has of a deleted fleet. Neither a window nor a wave holds that back.
@@ -175,7 +177,7 @@ internal sealed class Follower
     private FollowState StateOf(StepResult result) => result.State switch
     {
         StepState.Done => result.Detail.Length > 0 ? FollowState.Differs : FollowState.Ready,
-        StepState.Waiting when Progress.State != FollowState.Failed => FollowState.Working,
+        StepState.Waiting when Progress is not { State: FollowState.Failed, IsBroken: false } => FollowState.Working,
         _ => FollowState.Failed,
     };
 

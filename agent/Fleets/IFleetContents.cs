@@ -13,8 +13,13 @@ internal sealed record ContentFacts(JsonObject? Document)
     /// <summary>Whether it keeps something running, which may fail later.</summary>
     public bool IsWorkload { get; init; }
 
-    /// <summary>The members that lead to the field with its name; empty where the service chooses ids.</summary>
-    public string[] NameField { get; init; } = [];
+    /// <summary>The fields that give it its path, each as the members that lead to it.</summary>
+    public string[][] NameFields { get; init; } = [];
+
+    /// <summary>Why a field cannot be overridden, for a person; null when it can.</summary>
+    public string? WhyFixed(OverridePath path) => NameFields.Any(name => path.Members.AsSpan().CommonPrefixLength(name) == path.Depth)
+        ? $"{path} names the resource, and a resource has one path at all sites"
+        : null;
 }
 
 /// <summary>Reads and edits contents by this site's profiles. It asks no service.</summary>

@@ -95,6 +95,9 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
                        select (Site: site.Key, Refusal: refusal)).DistinctBy(static one => one.Site).ToList();
         if (failing is [var first, ..])
             _warnings.Insert(0, $"{Plural.Of(failing.Count, "site")} will fail. At {first.Site}, {first.Refusal}");
+        if (reached.Select(static site => site.Key).Where(author.Head.Settings.IsPinned).ToList() is [_, ..] pinned)
+            _warnings.Insert(0, $"pinned sites get no override until they are unpinned: {SettingCommands.Some(pinned)}");
+        if (author.Head.Settings.IsPaused) _warnings.Insert(0, $"the fleet is paused until 'cheops fleets resume {author.Head.Name}'");
         if (author.AwaitsRollout) _warnings.Insert(0, FleetInfos.WhyWritesWait(author.Head));
 
         var warnings = _warnings.Distinct().ToList();
@@ -151,7 +154,8 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
             throw Mistake($"'{Printable.Line(resource)}' is no path of a resource, such as /api/v1/namespaces/till/configmaps/settings");
         if (asked.Site is not null && (!ScopeParser.IsName(site) || asked.Labels is not null))
             throw Mistake("an override is for one site's name, or for labels");
-        if (Labels.None.TryChange(asked.Labels ?? "", out var labels) is { } wrong) throw Mistake(wrong);
+        if (Labels.None.TryChange(asked.Labels ?? "", out var labels) is { } wrong)
+            throw Mistake($"an override takes only labels that a site must all have: {wrong}");
 
         // An unset variable must not make an override one for all sites.
         if (asked.Labels is { } said && (labels.IsEmpty || labels.Pairs.Count != said.Count(static letter => letter == '=')))
@@ -195,6 +199,9 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         if (isEncoded && value is not null && value.GetValueKind() != JsonValueKind.String)
             throw Mistake($"the value of {key.Field} must be a string");
         if (key.Site == parts.Site) _warnings.Add($"{key.Site} is the author, and its replica gets no override");
+        else if (!key.Labels.IsEmpty && !_sites.Values.Any(own => own.Include(key.Labels)))
+            WarnOfUnknown(
+                key.Sites, $"no site of the fleet has {key.Sites} yet", _sites.Values.SelectMany(static own => own.Pairs).Distinct());
         else if (key.Site.Length > 0 && !_sites.ContainsKey(key.Site))
             WarnOfUnknown(key.Site, $"{key.Site} is no site of the fleet yet", _sites.Keys);
 
@@ -211,6 +218,9 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
         if (!path.HasPosition)
             return asked.Replaces is null ? "" : throw Mistake("only a field with a position takes the value that it replaces");
         if (asked.Replaces is { } json) return JsonOf(json, "the replaced value")?.ToJsonString() ?? "null";
+
+        // A script that is run again must not move the override to the element that has the position now.
+        if (author.Draft.Overrides.GetValueOrDefault(key) is { } known) return known.Replaces;
         return _draft.DocumentAt(key.Address) is { } document && path.Find(document, out var present, out _) == TargetState.Present
             ? present!.ToJsonString()
             : throw Mistake(
@@ -228,16 +238,17 @@ internal sealed class OverrideChange(FleetParts parts, Author author)
             return;
         }
 
+        if (entry.IsSyncHook && entry.Release.Split('*') is [var stem, _] && !address.EndsWith('*'))
+            throw Mistake($"each run of this hook has a new name. To reach them all, override {stem[Entry.SyncPrefix.Length..]}*");
         if (entry.Is(EntryMarks.Record)) throw Mistake($"{address} is the record of a release, which must be the same at all sites");
         if (_draft.DocumentAt(address) is not { } document) throw Mistake($"{address} is no JSON document, so it has no fields");
-        if (EditionReview.FactsOf(parts, author.Fleet, entry)?.NameField is [_, ..] name
-            && path.Members.AsSpan().CommonPrefixLength(name) == path.Depth)
-            throw Mistake($"{field} names the resource, and a resource has one path at all sites");
+        if (EditionReview.FactsOf(parts, author.Fleet, entry)?.WhyFixed(path) is { } reason) throw Mistake(reason);
 
         var state = _draft.StateOf(made);
         if (state == TargetState.Lost)
             throw Mistake(
-                $"{address} has no place for {field}: an element is missing or ambiguous, or has another value than the replaced one");
+                $"{address} has no place for {field}: an element is missing or ambiguous"
+                + (made.Replaces.Length > 0 ? ", or has moved. To replace another value at that position, give it with --replaces" : ""));
         if (state == TargetState.Absent) _warnings.Add($"{address} has no {field}, so the sites add that field");
         else if (path.Find(document, out var present, out _) == TargetState.Present && value is not null
             && KindOf(present!) != KindOf(value))

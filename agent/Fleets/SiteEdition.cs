@@ -66,16 +66,22 @@ internal sealed class SiteEdition(FleetParts parts, Fleet fleet)
 
     private Made? Make(Edition common, Labels labels)
     {
-        var overrides = common.Overrides.Where(one => one.Key.IsFor(parts.Site, labels)).ToLookup(static one => one.Key.Address);
+        var overrides = common.Overrides.Where(one => one.Key.IsFor(parts.Site, labels)).ToList();
         var entries = ImmutableDictionary.CreateBuilder<long, Overridden>();
-        foreach (var entry in common.Entries.Where(one => overrides.Contains(one.Address) && !one.Is(EntryMarks.Brought)))
+        foreach (var entry in common.Entries)
         {
+            if (overrides.FindAll(one => OverrideKey.Names(one.Key.Address, entry)) is not [_, ..] named) continue;
             if (fleet.Editions.Read(entry.Content) is not { } content) return null;
-            var values = SiteValues.Of(overrides[entry.Address], parts.Contents.FactsOf(content)?.Document, parts.Site, labels);
+            var facts = parts.Contents.FactsOf(content) ?? new(null);
+            var values = SiteValues.Of(named, facts.Document, parts.Site, labels);
+
+            // The override may have been set before the resource showed what names it.
+            var refusal = values.Refusal ?? values.Edits.Select(edit => facts.WhyFixed(edit.Path))
+                .FirstOrDefault(static why => why is not null);
             var finding = values.Lost is [var field, ..]
                 ? $"{entry.Address} has no place for the override of {field}. Remove that override, or set it anew"
                 : null;
-            entries[entry.Id] = values.Refusal is not null ? new(default, values.Refusal, null)
+            entries[entry.Id] = refusal is not null ? new(default, refusal, null)
                 : values.Edits is [] ? new(entry.Content, null, finding)
                 : parts.Contents.With(content, values.Edits) is { } own ? new(fleet.Editions.Put(own), null, finding)
                 : new(default, $"with its overrides, it has more than {Edition.DocumentSizeMax} bytes", null);

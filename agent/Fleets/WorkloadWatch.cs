@@ -35,16 +35,13 @@ internal sealed class WorkloadWatch(FleetParts parts, Fleet fleet)
     /// <summary>The resources that are to be looked at. The array is replaced when they change.</summary>
     public ImmutableArray<Holding> Watched => _watching.Holdings;
 
-    /// <summary>What is wrong with each workload that was rolled out, and is not available now.</summary>
-    public List<string> Troubles
+    /// <summary>What is wrong with each of some workloads that was rolled out, and is not available now.</summary>
+    public List<string> TroublesOf(Func<Holding, bool> counts)
     {
-        get
+        lock (_gate)
         {
-            lock (_gate)
-            {
-                return [.. Watched.Where(held => _seen[held.Id].Trouble is not null)
-                    .Select(held => $"{held.Entry.Address}: {_seen[held.Id].Trouble}")];
-            }
+            var broken = Watched.Where(held => _seen[held.Id].Trouble is not null).Where(counts);
+            return [.. broken.Select(held => $"{held.Entry.Address}: {_seen[held.Id].Trouble}")];
         }
     }
 

@@ -48,5 +48,17 @@ internal sealed class RestResources : IResourceRules
     public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => default;
 
     /// <inheritdoc/>
+    public string? ReleaseOfRecord(string itemPath) => null;
+
+    /// <inheritdoc/>
+    public string ChartOf(string itemPath, JsonObject resource) => "";
+
+    /// <inheritdoc/>
+    public bool RemoveToolState(JsonObject resource) => false;
+
+    /// <inheritdoc/>
+    public (string Encoded, string Text)? Base64MembersOf(string itemPath) => null;
+
+    /// <inheritdoc/>
     public byte[]? PatchOfWriters(JsonNode? copy, ReadOnlyMemory<byte> replica) => null;
 }

@@ -20,7 +20,8 @@ internal enum TargetState : byte
 }
 
 /// <summary>What an override sets, and for whom. A fleet has one override for each key.</summary>
-/// <param name="Address">The resource.</param>
+/// <param name="Address">The resource. With an asterisk at its end, all runs whose addresses begin so, since their names are
+/// generated.</param>
 /// <param name="Site">The site; empty for those with the labels.</param>
 /// <param name="Labels">The labels that a site must all have. Without a site and labels, it is for all sites.</param>
 /// <param name="Field">The text of an <see cref="OverridePath"/>.</param>
@@ -31,6 +32,11 @@ internal sealed record OverrideKey(string Address, string Site, Labels Labels, s
 
     /// <summary>Its sites, for people.</summary>
     public string Sites => Site.Length > 0 ? Site : Labels.IsEmpty ? "all sites" : Labels.ToString();
+
+    /// <summary>Whether an override's address names an entry. A container that is only brought along is never changed.</summary>
+    public static bool Names(string address, Entry entry) => !entry.Is(EntryMarks.Brought) && (address is [.. var stem, '*']
+        ? entry.Is(EntryMarks.Run) && entry.Address.StartsWith(stem, StringComparison.Ordinal)
+        : address == entry.Address);
 
     public bool IsFor(string site, Labels labels) => Site.Length > 0 ? Site == site : labels.Include(Labels);
 

@@ -7,15 +7,15 @@ namespace Cheops.Agent.Fleets.State;
 /// <param name="documentOf">The document of an entry; null for one that is no JSON object.</param>
 internal sealed class OverrideTargets(Edition edition, Func<Entry, JsonObject?> documentOf)
 {
-    private readonly ILookup<string, Entry> _entries =
-        edition.Entries.Where(static entry => !entry.Is(EntryMarks.Brought)).ToLookup(static entry => entry.Address);
-
+    private readonly Dictionary<string, Entry?> _entries = [];
     private readonly Dictionary<string, JsonObject?> _documents = [];
 
     public Edition Edition => edition;
 
-    /// <summary>The resource at an address. A container that is only brought along is never changed, so it counts as none.</summary>
-    public Entry? EntryAt(string address) => _entries[address].LastOrDefault();
+    /// <summary>The newest resource that an override's address names; null for none.</summary>
+    public Entry? EntryAt(string address) => _entries.TryGetValue(address, out var known)
+        ? known
+        : _entries[address] = edition.Entries.LastOrDefault(entry => OverrideKey.Names(address, entry));
 
     public JsonObject? DocumentAt(string address) => _documents.TryGetValue(address, out var known)
         ? known

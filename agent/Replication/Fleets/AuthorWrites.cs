@@ -237,6 +237,8 @@ internal sealed class AuthorWrites(
             if (outcome is not null && HalfRecordedIdOf(author, write) is { } id) outcome = outcome with { MetaId = id };
         }
 
+        // A client may remove the finalizer of what it has deleted. The fleet has that deletion already.
+        if (own is null && outcome?.Response is { } response && context.IsTerminating(write, response)) return StepResult.Done;
         var result = await CaptureAsync(author, write, actor, outcome, own);
         return result.State != StepState.Missing ? result : isKnown ? result with { State = StepState.Failed } : StepResult.Done;
     }

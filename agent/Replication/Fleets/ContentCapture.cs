@@ -183,7 +183,8 @@ internal sealed class ContentCapture(
 
         var note = index.Notes.Of(original.Record.Key);
         var reason = instance.Copier.WhyNotCopyable(original) is { Length: > 0 } refusal ? refusal
-            : note.Has(NoteMarks.WriteOnly) ? $"{original.Record.Key} has a password or secret that no read shows, so a copy would lack it"
+            : note.Has(NoteMarks.WriteOnly) && !kind.Traits.EchoesWrites
+                ? $"{original.Record.Key} has a password or secret that no read shows, so a copy would lack it"
             : note.Has(NoteMarks.WithHeaders)
                 ? $"{original.Record.Key} was written with headers that the service keeps, and a copy would lack them"
             : null;

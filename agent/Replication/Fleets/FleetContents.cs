@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
@@ -11,6 +12,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 
@@ -37,7 +39,7 @@ internal sealed class FleetContents(ReplicationContext context, ResourceIndex in
         {
             Release = kind.Rules.Resources.RoleInRelease(copy.Repair.Replicant.ItemPath(), read.Item).MemberOf ?? "",
             IsWorkload = kind.Rest is not null || kind.Rules.Status?.AvailabilityOf(read.Item) is not null,
-            NameField = [.. kind.Id?.Segments ?? []],
+            NameFields = [.. NameFieldsOf(kind, read.Item, copy.Repair.Replicant)],
         };
     }
 
@@ -68,6 +70,24 @@ internal sealed class FleetContents(ReplicationContext context, ResourceIndex in
         var key = copy.Create.Replicant;
         return (own with { Pins = PinsOf(own, kind, edits, before, after) })
             .Encode(isSecret: context.ProfileOf(key).MayHoldCredentials(Encoding.UTF8.GetBytes(key.ItemPath())));
+    }
+
+    // Unless a profile says where clients put the name, any member that repeats the path's last segment may have given it.
+    private static IEnumerable<string[]> NameFieldsOf(ResourceProfile kind, JsonObject item, ReplicantKey key)
+    {
+        if (kind.Id is { } id) yield return [.. id.Segments];
+        if (kind is { Id.Segments: [var holder, _], IdChosenBy: IdChooser.Client } && item[holder] is JsonObject beside)
+        {
+            // What stands beside the name may name its container.
+            var containers = key.Collection.Split('/', StringSplitOptions.RemoveEmptyEntries);
+            foreach (var (name, _) in beside.Where(
+                one => one.Value?.GetValueKind() == JsonValueKind.String && containers.Contains((string)one.Value!)))
+                yield return [holder, name];
+        }
+
+        if (kind is { Id: not null, IdChosenBy: IdChooser.Client }) yield break;
+        foreach (var (name, _) in item.Where(member => member.Value is JsonValue && JsonTree.TextOf(member.Value) == key.MetaId))
+            yield return [name];
     }
 
     // A repair that names its fields would leave an overridden one alone that no user has written.

@@ -272,8 +272,9 @@ internal sealed class BaselineUpdates(
         if (result.After.Fields is not null) note = note.With(NoteMarks.Bulky, result.After.IsBulky);
         if (result.After is { Fields: not null, IsBulky: false })
         {
-            note = note.With(isOfItem && result.Write.HasOtherForm ? NoteMarks.OtherForm : 0)
-                .With(result.Write.Written.HasWriteOnly ? NoteMarks.WriteOnly : 0);
+            // A service that shows all writes may show one under another name, as Kubernetes does a Secret's stringData.
+            var hidesSecret = result.Write.Written.HasWriteOnly && operation.ResourceProfile?.Traits.EchoesWrites != true;
+            note = note.With(isOfItem && result.Write.HasOtherForm ? NoteMarks.OtherForm : 0).With(hidesSecret ? NoteMarks.WriteOnly : 0);
         }
 
         if (isOfItem) note = WithStored(note, result);

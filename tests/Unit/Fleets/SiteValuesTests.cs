@@ -59,6 +59,14 @@ public sealed class SiteValuesTests
     public void A_position_holds_beside_the_removal_of_an_earlier_element() =>
         Assert.Equal("[{'name':'q','v':3}]", Result("l", For("", "l[name=p]", "null"), For("", "l[1].v", "3") with { Replaces = "2" }));
 
+    [Theory]
+    [InlineData("/jobs/migrate-*", true, true)]
+    [InlineData("/jobs/migrate-*", false, false)]
+    [InlineData("/jobs/migrate-", true, false)]
+    [InlineData("/jobs/seed-*", true, false)]
+    public void An_asterisk_names_runs_by_the_beginning_of_their_names(string address, bool isRun, bool names) =>
+        Assert.Equal(names, OverrideKey.Names(address, new("/jobs/migrate-x7k2p", default, isRun ? EntryMarks.Run : EntryMarks.None)));
+
     [Fact]
     public void Placeholders_are_replaced_before_the_encoding() =>
         Assert.Equal("'cHctMDA0Mg=='", Result("a", For("", "a", "'pw-${labels.store}'") with { IsEncoded = true }));

@@ -65,7 +65,7 @@ public sealed class CallRefusalTests : RecordedSites
         byte[] replicant = [.. Bytes(read), .. new EntryWriter().Id(record.CreatedBy).Written.Span];
         var handover = new Handover(new(7), record, ["Site1", "Site2"], ["Site1", "Site2"], Operation.Strong, default, "Site1", Time);
         byte[] mirror = [1, .. Text("Site1"), .. Text("kube"), .. Text($"{Maps}/other"), .. Texts(), .. Long(5), .. Long(Time), 0];
-        string[] ofFleets = ["news", "labels", "objects", "reports", "awake", "status", "restore", "repair", "here"];
+        string[] ofFleets = ["news", "labels", "objects", "reports", "awake", "status", "restore", "repair", "here", "history", "command"];
         return
         [
             new("cheops.trials", Entry, "POST /", create),

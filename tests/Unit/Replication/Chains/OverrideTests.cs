@@ -100,6 +100,22 @@ public sealed class OverrideTests : CommandedChain
     }
 
     [Fact]
+    public async Task Repeating_an_override_by_position_does_not_move_it_to_another_element()
+    {
+        await OpenAsync("{'name':'tea','rules':[{'host':'a'}]}");
+        await OverrideAsync("rules[0].host", "'${site}'");
+        await RolledOutAsync();
+        await WriteAsync(200, "PATCH", Tea, "{'rules':[{'host':'new'},{'host':'a'}]}");
+        await UntilStateAsync(FleetInfo.Halted);
+
+        Assert.Contains("has moved", await RefusedAsync("override", Overriding("rules[0].host", "'${site}'")), StringComparison.Ordinal);
+        await OverrideAsync("rules[0].host", null);
+        await OverrideAsync("rules[1].host", "'${site}'");
+        await RolledOutAsync();
+        Assert.Equal("[{'host':'new'},{'host':'shop-1'}]", Teas("rules").Split(' ')[1]);
+    }
+
+    [Fact]
     public async Task A_field_that_comparisons_pass_over_gets_its_override_and_loses_it_again()
     {
         await OpenAsync(
@@ -152,6 +168,18 @@ public sealed class OverrideTests : CommandedChain
         Assert.Matches($"^nothing was changed: override 2: .*{System.Text.RegularExpressions.Regex.Escape(reason)}",
             await RefusedAsync("override", request));
         Assert.Equal(FleetInfo.IsStable, Fleet.State);
+    }
+
+    [Fact]
+    public async Task Without_a_profile_no_override_gives_a_resource_another_path()
+    {
+        await OpenAsync(resources: null);
+        Assert.Contains("names the resource", await RefusedAsync("override", Overriding("name", "'other'")), StringComparison.Ordinal);
+
+        await RunAsync("override", new() { Overrides = [new() { Resource = "/v1/items/milk", Field = "name", Value = "\"other\"" }] });
+        await WriteAsync(201, "POST", "/v1/items", "{'name':'milk'}");
+        Assert.Contains("names the resource", await UntilSiteAsync(Shop, "failed"), StringComparison.Ordinal);
+        Assert.Equal([Tea], At(Shop).Things.Keys);
     }
 
     [Fact]
