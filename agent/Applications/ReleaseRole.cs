@@ -46,6 +46,9 @@ public readonly record struct ReleaseRole
     /// <summary>For a resource that a tool makes anew at each sync: the name that all its runs share.</summary>
     public string? SyncHook { get; init; }
 
+    /// <summary>Whether it is a hook that only ever runs before an upgrade changes anything, as a migration does.</summary>
+    public bool RunsFirst { get; init; }
+
     /// <summary>Whether it is a hook of an install, an upgrade or a rollback.</summary>
     public bool IsHook { get; init; }
 

@@ -226,7 +226,8 @@ internal sealed class Follower
         await Drift.LookAsync(edition, _isNewEdition && _fleet.Author is null);
         _isNewEdition = false;
 
-        var plan = new FollowPlan(edition, _steps.Settled, isAuthor: _fleet.Author is not null, _followed);
+        var plan = new FollowPlan(
+            edition, _steps.Settled, isAuthor: _fleet.Author is not null, _followed, _fleet.Author is null ? Precedes : null);
         if (_isRepairing) plan.Steps.AddRange(plan.Beyond.Select(FollowPlan.EndOf));
         if (await RunAllAsync(plan.Steps, plan, edition) is { State: not StepState.Done } stopped) return stopped;
         if (_fleet.Author is null && await ObserveAsync(edition, EntryMarks.RollsOut | EntryMarks.Run) is { State: not StepState.Done } lag)
@@ -240,6 +241,10 @@ internal sealed class Follower
         ];
         return findings.Count > 0 ? new(StepState.Done, FirstOf(findings)) : StepResult.Done;
     }
+
+    private bool Precedes(Entry hook, Entry changed) => EditionReview.FactsOf(_parts, _fleet, hook)?.RunsFirst == true
+        && EditionReview.FactsOf(_parts, _fleet, changed) is { IsWorkload: true } facts
+        && facts.Release == (hook.IsSyncHook ? "" : hook.Release);
 
     private List<FollowStep> EndsOfFailedRuns() =>
         [.. _fleet.Holdings.All.Where(static held => held is { State: HoldingState.Failed, IsStale: true }).Select(FollowPlan.EndOf)];

@@ -13,6 +13,9 @@ internal sealed record ContentFacts(JsonObject? Document)
     /// <summary>Whether it keeps something running, which may fail later.</summary>
     public bool IsWorkload { get; init; }
 
+    /// <inheritdoc cref="Applications.ReleaseRole.RunsFirst"/>
+    public bool RunsFirst { get; init; }
+
     /// <summary>The fields that give it its path, each as the members that lead to it.</summary>
     public string[][] NameFields { get; init; } = [];
 

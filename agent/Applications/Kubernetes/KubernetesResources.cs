@@ -34,6 +34,7 @@ internal sealed class KubernetesResources(IResourceRules others) : IResourceRule
     public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => HelmReleases.RoleOf(itemPath, resource) with
     {
         SyncHook = SyncHooks.NameOf(resource),
+        RunsFirst = SyncHooks.RunsFirst(resource),
     };
 
     /// <inheritdoc/>

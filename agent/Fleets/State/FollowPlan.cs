@@ -44,7 +44,10 @@ internal sealed class FollowPlan
     /// <param name="holdings">What the site has. None of them is only begun.</param>
     /// <param name="isAuthor">Whether the site is the author, which runs no hooks and waits for nothing.</param>
     /// <param name="followed">The last write of the edition that the site has last applied as a whole; null where that is unknown.</param>
-    public FollowPlan(Edition edition, IEnumerable<Holding> holdings, bool isAuthor, WritePlace? followed = null)
+    /// <param name="precedes">Whether a hook must run before a workload is changed, in whichever order they were written.</param>
+    public FollowPlan(
+        Edition edition, IEnumerable<Holding> holdings, bool isAuthor, WritePlace? followed = null, Func<Entry, Entry,
+            bool>? precedes = null)
     {
         _earlier = new(edition, followed);
         _held = holdings.ToDictionary(static holding => holding.Id);
@@ -56,7 +59,8 @@ internal sealed class FollowPlan
         foreach (var entry in entries.Where(one => !_held.ContainsKey(one.Id) && !IsPassing(one) && !one.Is(EntryMarks.Run)))
             _missing[Entry.NameOf(entry.Address)] = entry;
 
-        foreach (var (_, step) in entries.SelectMany(entry => StepsOf(entry, isAuthor)).OrderBy(static one => one.Place))
+        var placed = entries.SelectMany(entry => StepsOf(entry, isAuthor)).ToList();
+        foreach (var (_, step) in (precedes is null ? placed : AfterMigrations(placed, entries, precedes)).OrderBy(static one => one.Place))
         {
             if (step.Kind == FollowStepKind.Write) AddWrite(step.Entry);
             else Steps.Add(step);
@@ -118,6 +122,31 @@ internal sealed class FollowPlan
         if (!isAuthor && entry.Is(EntryMarks.Run) && awaitedAt != 0 && held?.State != HoldingState.Settled)
             yield return new(awaitedAt, new(FollowStepKind.AwaitRun, entry));
         if (entry.Removed != 0) yield return new(entry.Removed, new(FollowStepKind.Remove, entry));
+    }
+
+    // An edition has only the newest migration. A site that has skipped the one before a workload's change needs the newest in its place.
+    private List<Placed> AfterMigrations(List<Placed> steps, IEnumerable<Entry> entries, Func<Entry, Entry, bool> precedes)
+    {
+        var hooks = entries.Where(one => one.Is(EntryMarks.Hook) && one.Is(EntryMarks.Run)
+            && _held.GetValueOrDefault(one.Id)?.State is not (HoldingState.Settled or HoldingState.Passed)).ToList();
+        var (kept, delayed) = (new List<Placed>(), new List<Placed>());
+        foreach (var one in steps)
+        {
+            var entry = one.Step.Entry;
+            var isChange = one.Step.Kind == FollowStepKind.Write && entry.Is(EntryMarks.RollsOut)
+                && _held.GetValueOrDefault(entry.Id) is { Exists: true } held && held.Entry.Content != entry.Content;
+            if (isChange && hooks.FindLast(hook => hook.Created > one.Place && precedes(hook, entry)) is { } last)
+            {
+                var place = Math.Max(last.Created, last.Ended);
+                delayed.AddRange(new(place, new(FollowStepKind.AwaitRun, last)), one with { Place = place });
+            }
+            else
+            {
+                kept.Add(one);
+            }
+        }
+
+        return [.. kept, .. delayed];
     }
 
     // What an entry needs may have a later place. Each entry leaves the missing ones first, so a cycle ends.

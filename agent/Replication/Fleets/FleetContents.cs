@@ -35,9 +35,11 @@ internal sealed class FleetContents(ReplicationContext context, ResourceIndex in
     {
         if (FleetContent.Decode(content) is not { } copy || ResourceContent.Decode(copy.Repair.Body.Span) is not { } read) return null;
         if (!read.IsJson || context.ResourceOf(copy.Create) is not { } kind) return new(read.IsJson ? read.Item : null);
+        var role = kind.Rules.Resources.RoleInRelease(copy.Repair.Replicant.ItemPath(), read.Item);
         return new(read.Item)
         {
-            Release = kind.Rules.Resources.RoleInRelease(copy.Repair.Replicant.ItemPath(), read.Item).MemberOf ?? "",
+            Release = role.MemberOf ?? "",
+            RunsFirst = role.RunsFirst,
             IsWorkload = kind.Rest is not null || kind.Rules.Status?.AvailabilityOf(read.Item) is not null,
             NameFields = [.. NameFieldsOf(kind, read.Item, copy.Repair.Replicant)],
         };

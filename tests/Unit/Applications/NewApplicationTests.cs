@@ -65,6 +65,14 @@ public sealed class NewApplicationTests
 
         public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => default;
 
+        public string? ReleaseOfRecord(string itemPath) => null;
+
+        public string ChartOf(string itemPath, JsonObject resource) => "";
+
+        public bool RemoveToolState(JsonObject resource) => false;
+
+        public (string Encoded, string Text)? Base64MembersOf(string itemPath) => null;
+
         public bool IsTerminating(JsonElement resource) => resource.TryGetProperty("withdrawn", out _);
 
         public bool ConfirmsDeletion(JsonElement response) => false;

@@ -19,6 +19,15 @@ public sealed class DeploymentToolTests
     public void The_runs_of_a_sync_hook_share_a_name(string name, string stem, string annotations, string? shared) => Assert.Equal(
         shared, SyncHooks.NameOf(Json($"{{'metadata':{{'name':'{name}','generateName':'{stem}','annotations':{{{annotations}}}}}}}")));
 
+    [Theory]
+    [InlineData("m-1a2b3c4-presync-1799", "'argocd.argoproj.io/hook':'PreSync,PostSync'", true)]
+    [InlineData("m-1a2b3c4-postsync-1799", "'argocd.argoproj.io/hook':'PreSync,PostSync'", false)]
+    [InlineData("m", "'argocd.argoproj.io/hook':'PreSync'", true)]
+    [InlineData("m", "'helm.sh/hook':'post-install,pre-upgrade'", true)]
+    [InlineData("m", "'helm.sh/hook':'pre-upgrade,post-upgrade'", false)]
+    public void A_hook_runs_first_if_it_never_runs_after_an_upgrade(string name, string annotations, bool runsFirst) => Assert.Equal(
+        runsFirst, SyncHooks.RunsFirst(Json($"{{'metadata':{{'name':'{name}','generateName':'m-','annotations':{{{annotations}}}}}}}")));
+
     [Fact]
     public void Only_the_finalizer_of_hooks_is_removed()
     {

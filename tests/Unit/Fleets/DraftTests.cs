@@ -114,6 +114,21 @@ public sealed class DraftTests
         Assert.Equal(["Write web"], StepsFrom(held));
     }
 
+    [Theory]
+    [InlineData(true, "Write migrate-2,AwaitRun migrate-2,AwaitRun migrate-2,Write web,Remove migrate-2")]
+    [InlineData(false, "Write web,Write migrate-2,AwaitRun migrate-2,Remove migrate-2")]
+    public void A_sleeper_runs_the_newest_migration_in_the_place_of_one_that_it_has_skipped(bool runsFirst, string steps)
+    {
+        Write("web", "one", EntryMarks.RollsOut);
+        var held = Held();
+        Sync("migrate-1", ReleaseState.Deployed);
+        Write("web", "two", EntryMarks.RollsOut);
+        Sync("migrate-2", ReleaseState.Deployed);
+
+        var plan = new FollowPlan(_draft.ToEdition(), held, isAuthor: false, precedes: (_, _) => runsFirst);
+        Assert.Equal(steps, string.Join(',', plan.Steps.Select(step => $"{step.Kind} {step.Entry.Address}")));
+    }
+
     [Fact]
     public void A_hook_of_a_pending_release_is_no_sync_hook()
     {
