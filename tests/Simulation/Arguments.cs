@@ -6,7 +6,7 @@ namespace Cheops.Tests.Simulation;
 /// <summary>The worlds that <c>scripts/simulate</c> is asked for. That script's help describes the options.</summary>
 internal sealed record Arguments(int Seed, int Seeds, Wishes Wishes, bool Shrinks)
 {
-    private static readonly string[] Kinds = ["--merges", "--mixed", "--recovery", "--fleets", "--sick"];
+    private static readonly string[] Kinds = ["--merges", "--mixed", "--recovery", "--fleets", "--chains", "--sick"];
     private static readonly string[] WithoutChanges = ["--neighbours", "--offers", "--strong", "--rights", "--cascades"];
 
     /// <param name="words">The command line.</param>
@@ -53,6 +53,7 @@ internal sealed record Arguments(int Seed, int Seeds, Wishes Wishes, bool Shrink
         "--recovery" => wishes with { Recovery = isOn() },
         "--restores" => wishes with { Restores = isOn() },
         "--fleets" => wishes with { Fleets = isOn() },
+        "--chains" => wishes with { Chains = isOn() },
         "--sick" => wishes with { Sick = isOn() },
         "--changes" => wishes with { Changes = isOn() },
         "--neighbours" => wishes with { Neighbours = isOn() },

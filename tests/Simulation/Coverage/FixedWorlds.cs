@@ -50,6 +50,8 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
 
     public static FixedWorlds Fleets { get; } = new("--fleets 1", seed => Scenario.Of(seed, new() { Fleets = true }), 1, 10, 80);
 
+    public static FixedWorlds Chains { get; } = new("--chains 1", seed => Scenario.Of(seed, new() { Chains = true }), 1, 4, 40);
+
     public static FixedWorlds Sick { get; } = new("--sick 1", seed => Scenario.Of(seed, new() { Sick = true }), 0, 8, 32);
 
     // Three for each fault, since the sick site may not have a resource of the fleet yet.

@@ -112,7 +112,7 @@ internal sealed class FleetAdministrator(World world, Tills tills, FleetClients 
                (string?)lost?["spec"]!["value"]),
     ];
 
-    private async Task<bool> CommandAsync(string site, string path, (string Name, string Value) parameter = default, string body = "")
+    public async Task<bool> CommandAsync(string site, string path, (string Name, string Value) parameter = default, string body = "")
     {
         var command = $"{path} {parameter.Value} {body}".TrimEnd();
         world.Tell(site, null, $"a person says {command}");

@@ -74,7 +74,7 @@ internal sealed class FleetClients(World world, Tills tills)
     private SafeDeed DeedOf(string id, string item, string user, string site) =>
         new(id, item, SafeAct.Change, Tills.SenderOf(user), site, world.Scenario.Sites, NamesSites: true);
 
-    private async Task<Message?> SendAsync(
+    public async Task<Message?> SendAsync(
         string site, string item, string id, string user, string first, string body, params (string, string)[] more)
     {
         _waiting++;

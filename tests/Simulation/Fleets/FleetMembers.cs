@@ -18,6 +18,9 @@ internal sealed class FleetMembers(World world, FleetHistory history)
 
     public IEnumerable<string> Names => _keys.Keys;
 
+    /// <summary>Notes each head instead; null in a world of tills.</summary>
+    public Action<Head>? Signing { get; init; }
+
     /// <summary>Gives a site a new key. Its former one counts no more.</summary>
     public void Admit(string site) =>
         _keys[site] = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes($"{site} {++_version}")));
@@ -71,7 +74,8 @@ internal sealed class FleetMembers(World world, FleetHistory history)
         public byte[] Sign(byte[] content)
         {
             var signature = SHA512.HashData(content);
-            if (Head.Read(Statement.Read(StatementKind.Head, [.. content, .. signature])) is { } head) members.OnSigned(head);
+            if (Head.Read(Statement.Read(StatementKind.Head, [.. content, .. signature])) is { } head)
+                (members.Signing ?? members.OnSigned)(head);
             return signature;
         }
 

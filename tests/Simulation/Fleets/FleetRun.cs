@@ -10,13 +10,14 @@ namespace Cheops.Tests.Simulation.Fleets;
 /// </summary>
 internal sealed class FleetRun
 {
+    public const string GoesOn = "goes on";
+
     private const int LabelMs = 3_000;
     private const int LookMs = 3_000;
 
     // Longer than a service keeps an abandoned request, and than sites need to find each other.
     private const int HealMs = 9_000;
     private const int RoundsMax = 4;
-    private const string GoesOn = "goes on";
 
     private readonly World _world;
     private readonly Tills _tills;

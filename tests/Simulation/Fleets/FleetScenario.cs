@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Security.Cryptography;
+using Cheops.Tests.Simulation.Chains;
 using Cheops.Tests.Simulation.Merging;
 using Cheops.Tests.Simulation.Worlds;
 using static Cheops.Tests.Simulation.Merging.MergeScenario;
@@ -87,9 +88,12 @@ internal sealed record FleetScenario(ImmutableSortedDictionary<string, int> Wave
 
     public ImmutableArray<string> Strict { get; init; } = [];
 
+    /// <summary>Null unless it is a world of a chain, which has its own application, steps and judges.</summary>
+    public ChainScenario? Chain { get; init; }
+
     public override string ToString() =>
         $"{(ChoosesIds ? "ids" : "names")}, waves {string.Join(' ', Waves.Select(one => $"{one.Key}={one.Value}"))}"
-        + (Strict.IsEmpty ? "" : $", {Limited} only reads at {string.Join(' ', Strict)}");
+        + (Strict.IsEmpty ? "" : $", {Limited} only reads at {string.Join(' ', Strict)}") + (Chain is null ? "" : $", {Chain}");
 
     /// <summary>Draws a world. Its last site is outside the fleet, or joins it later.</summary>
     public static Scenario Of(int seed, Wishes wishes)

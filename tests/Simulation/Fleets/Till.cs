@@ -62,12 +62,15 @@ internal sealed class Till(World world, Tills tills, string site)
         return () => (_items, _issued) = (new(items, items.Comparer), issued);
     }
 
+    /// <summary>Responds to the review of a token, which is its user's name.</summary>
+    public static (int Status, string Body) Review(JsonNode sent) =>
+        (201, $$"""{"status":{"authenticated":true,"user":{"username":"{{sent["spec"]!["token"]}}","groups":["staff"]} } }""");
+
     public (int Status, string Body) Answer(Message asked)
     {
         var (method, target) = (asked.First.Split(' ')[0], asked.First.Split(' ')[1]);
         var (path, sent) = (target.Split('?')[0], asked.Body.Length > 0 ? JsonNode.Parse(asked.Body) : null);
-        if (path.EndsWith("/tokenreviews", StringComparison.Ordinal))
-            return (201, $$"""{"status":{"authenticated":true,"user":{"username":"{{sent!["spec"]!["token"]}}","groups":["staff"]} } }""");
+        if (path.EndsWith("/tokenreviews", StringComparison.Ordinal)) return Review(sent!);
         var token = asked.Field("Authorization")?.Split(' ')[^1].Replace(Tills.StandInPrefix, "", StringComparison.Ordinal);
         if ((tills.Plan.ChoosesIds ? token : asked.Field("X-Remote-User") ?? token) is not { } user) return Refusal(401, "who are you?");
         if (path == Tills.Whoami) return (200, $$"""{"login":"{{user}}"}""");
@@ -155,12 +158,16 @@ internal sealed class Till(World world, Tills tills, string site)
             IsDuplicate = refusal is null && before is null && !call.IsOfOtherTenant && IdOf(item.Name) is not null,
         };
         if (call.Request.StartsWith("note", StringComparison.Ordinal)) tills.History.Add(new Noted(item.Name));
-        else if (!keepsValue || !tills.History.All<Noted>().Any(noted => noted.Item == item.Name)) tills.History.Add(written);
+        else if (!keepsValue || !IsBesideValue(call, item)) tills.History.Add(written);
         if (refusal is { } status) return Refusal(status, "not here");
         if (after is null) _items.Remove((call.IsOfOtherTenant, IdOf(item)));
         else _items[(call.IsOfOtherTenant, IdOf(item))] = after;
         return (before is null ? 201 : 200, Show(item).ToJsonString());
     }
+
+    // A write of a note keeps the value. So does the patch of managed fields after a create, also if the item has just drifted.
+    private bool IsBesideValue(Call call, Item item) => tills.History.All<Noted>().Any(noted => noted.Item == item.Name)
+        || (tills.History.RequestOf(item.Value) is null && !$"{call.Body}".Contains(item.Value, StringComparison.Ordinal));
 
     // Where services choose ids, a client's request may have met another item than it meant. The judge does not know that one.
     private void Report(Call call, Item? before, Item? after, int? refusal)

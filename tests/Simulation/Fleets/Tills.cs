@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
+using Cheops.Tests.Simulation.Chains;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Worlds;
@@ -31,7 +32,8 @@ internal sealed class Tills : IServiceCredentials
     {
         (_world, Plan) = (world, plan);
         _tills = world.Scenario.Sites.ToDictionary(site => site, site => new Till(world, this, site));
-        Members = new(world, History);
+        Chain = plan.Chain is null ? null : new(world, History);
+        Members = new(world, History) { Signing = Chain is null ? null : Chain.OnSigned };
         var rights = new SiteRights((site, user, _) => RefusalOf(site, user.Name, null) is null, [], "", [])
         {
             AreOfFleet = true,
@@ -42,6 +44,9 @@ internal sealed class Tills : IServiceCredentials
     }
 
     public FleetScenario Plan { get; }
+
+    /// <summary>The application that stands in the tills' place in a world of a chain; null in any other.</summary>
+    public Chain? Chain { get; }
 
     public FleetHistory History { get; } = new();
 
@@ -55,7 +60,7 @@ internal sealed class Tills : IServiceCredentials
     /// <summary>Whether the scenario's steps are still happening.</summary>
     public bool AreWritten { get; set; } = true;
 
-    public string Profile => Plan.ChoosesIds
+    public string Profile => Chain is not null ? Chain.Profile : Plan.ChoosesIds
         ? $$"""
             { "profile": "tills", "services": { "till": { "whoami": { "path": "{{Whoami}}", "field": "login" }, "resources": { "items": {
                 "collection": "{{Till.Items}}", "id": "id", "naturalKey": "name",

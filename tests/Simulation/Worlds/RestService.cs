@@ -259,7 +259,7 @@ internal sealed class RestService(World world, string site, int number)
     {
         if (IsProbe(asked)) return (404, "");
         if (world.Stores is { } stores) return stores[site].Answer(asked);
-        if (world.Tills is { } tills) return tills[site].Answer(asked);
+        if (world.Tills is { } tills) return tills.Chain?[site].Answer(asked) ?? tills[site].Answer(asked);
         if (world.Ledgers is { } ledgers) return ledgers.Answer(site, asked);
         if ((world.Depots?.Answer(site, asked) ?? world.Farms?.Answer(site, asked) ?? world.Markets?.Answer(site, asked)) is { } other)
             return other;

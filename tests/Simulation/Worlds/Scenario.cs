@@ -125,6 +125,9 @@ internal sealed record Wishes
     /// <summary>Whether it is a world of a fleet.</summary>
     public bool Fleets { get; init; }
 
+    /// <summary>Whether it is a world of a fleet with overrides, workloads, settings, sync hooks and a deletion.</summary>
+    public bool Chains { get; init; }
+
     /// <summary>Whether it is a world in which one site at a time is sick. With <see cref="Fleets"/>, sites of the fleet are.</summary>
     public bool Sick { get; init; }
 
@@ -257,6 +260,7 @@ internal sealed record Scenario
     {
         if (wishes.Recovery) return LedgerScenario.Of(seed, wishes);
         if (wishes.Sick) return wishes.Fleets ? SickScenario.AddTo(FleetScenario.Of(seed, wishes)) : SickScenario.Of(seed, wishes);
+        if (wishes.Chains) return Chains.ChainScenario.Of(seed, wishes);
         if (wishes.Fleets) return FleetScenario.Of(seed, wishes);
         if (wishes.Mixed) return MixedScenario.Of(seed, wishes);
         if (wishes.Merges) return MergeScenario.Of(seed, wishes);

@@ -315,6 +315,7 @@ internal sealed partial class World
     private Outcome Run()
     {
         if (Stores is not null) return new MergeRun(this, Stores).Run();
+        if (Tills?.Chain is { } chain) return new Chains.ChainRun(this, Tills, chain).Run();
         if (Tills is not null) return new FleetRun(this, Tills).Run();
         if (Ledgers is not null) return new LedgerRun(this, Ledgers).Run();
 
