@@ -30,7 +30,7 @@ internal sealed class ChainJudge(ChainFacts facts)
             .Select(began => new Violation(Gates, $"{began.Site} has begun edition {began.Edition.Number} at {began.Ms} ms")),
         .. History.All<ChainHead>().SelectMany(OfHead),
         .. History.All<Sight>().Where(sight => sight.State == Sight.Working).SelectMany(OfWork),
-        .. History.All<Sight>().GroupBy(sight => sight.Site).SelectMany(OfPods),
+        .. History.All<Sight>().Where(sight => facts.Plan.Waves.ContainsKey(sight.Site)).GroupBy(sight => sight.Site).SelectMany(OfPods),
     ];
 
     private IEnumerable<Violation> OfWrite(Stocked write)
@@ -67,15 +67,27 @@ internal sealed class ChainJudge(ChainFacts facts)
     private IEnumerable<(string Promise, string Detail)> OfValue(Stocked write)
     {
         var (site, item, value) = (write.Site, write.Item, write.After!.Value);
+
+        // After a take, fields have users of different sites, and each user's fields are written on their own.
+        var isShare = write.Before is not null && History.All<ChainHead>(write.At).DistinctBy(head => head.Author).Count() > 1;
+        var (keepsValue, keepsStore) = (isShare && write.Before!.Value == value, isShare && write.Before!.Store == write.After.Store);
         var allowed = (from head in History.All<ChainHead>(write.At)
                        from edition in new[] { head.Newest, head.Stable }
-                       where edition.ValueOf(item) == value && (head.Author == site || head.Allows(site, facts.WaveOf(site), edition))
+                       where edition.ValueOf(item) is { } common && (common == value || keepsValue)
+                       where head.Author == site || head.Allows(site, facts.WaveOf(site), edition)
                        select edition).Distinct().ToList();
-        var editions = allowed.FindAll(edition => edition.GoodsAt(site, facts.LabelsOf(site, write.At), item) == write.After);
+        var editions = allowed.FindAll(edition => edition.GoodsAt(site, facts.LabelsOf(site, write.At), item) is { } own
+            && (own.Store == write.After.Store || keepsStore));
         if (editions.Count == 0) yield return (allowed.Count == 0 ? Gates : OwnValues, "");
 
         // A missing resource is created at the place of its first write, in its last state.
         if (editions.Count == 0 || write.Before is null || write.Before.Value == value || facts.HasLed(site, write.At)) yield break;
+        foreach (var wrong in OfOrder(write, editions)) yield return wrong;
+    }
+
+    private IEnumerable<(string Promise, string Detail)> OfOrder(Stocked write, List<ChainEdition> editions)
+    {
+        var (site, item, value) = (write.Site, write.Item, write.After!.Value);
         if (Goods.Is(Goods.Chart, item) && editions.TrueForAll(edition => edition.Items.Any(other => Goods.Is(Goods.Chart, other.Key)
             && facts.PlaceOf(other.Value.Value) < facts.PlaceOf(value) && facts.Refuses(site, edition, other.Key, write.At))))
         {
@@ -140,8 +152,10 @@ internal sealed class ChainJudge(ChainFacts facts)
         : 0;
 
     // No value comes twice, so only a deletion or an override can go back to what is stable.
-    private static bool MayReturn(ChainHead before, ChainHead head) => !head.Newest.Overrides.SequenceEqual(before.Newest.Overrides)
-        || before.Newest.Items.Keys.Any(item => head.Newest.ValueOf(item) is null && head.Stable.ValueOf(item) is null);
+    private bool MayReturn(ChainHead before, ChainHead head) => !head.Newest.Overrides.SequenceEqual(before.Newest.Overrides)
+        || (History.All<ChainHead>().First(one => one.Newest == before.Newest).At is var signedAt
+            && History.All<Commanded>(head.At).Any(one => one.Verb == Commanded.Unstock && one.At > signedAt
+                && before.Newest.ValueOf(one.Detail) is not null && head.Stable.ValueOf(one.Detail) is null));
 
     // A site that the author misses may still work when its place is given away, and a new setting stops nobody.
     private IEnumerable<Violation> OfWork(Sight work)

@@ -47,6 +47,10 @@ public sealed class ChainJudgeTests
         Finds(null, head, Wrote(Canary, "web", "write1", "no1"), Wrote(Office, "web", "write1"));
         Finds(ChainJudge.OwnValues, head, Wrote(Canary, "web", "write1"));
         Finds(ChainJudge.OwnValues, head, Wrote(Shop, "web", "write1"));
+        var share = Wrote(Canary, "web", "earlier", "no1");
+        Finds(ChainJudge.Gates, head, share);
+        Finds(null, head, head with { Author = "spare" }, share);
+        Finds(ChainJudge.OwnValues, head, head with { Author = "spare" }, share with { After = new("earlier", "no2") });
         Finds(ChainJudge.NoLeak, head, new Leaked("web", 1));
     }
 
@@ -121,6 +125,7 @@ public sealed class ChainJudgeTests
         Finds(ChainJudge.Turn, [Stable, .. heads]);
         Finds(null, [Stable, .. heads[..2], heads[2] with { IsHalted = true }, heads[3]]);
         Finds(null, [Stable, .. heads[..3], heads[3] with { StoodStill = true }]);
+        Finds(ChainJudge.Turn, [Stable, .. heads[..3], new Commanded(Commanded.Unstock, "web"), heads[3]]);
     }
 
     [Fact]

@@ -41,6 +41,14 @@ public sealed class ChainStoryTests
         StoryOf(
             "none", Stock(500, 1, Price), Override(600, "", "", "${site}"), new TakeFleet(15_000, Spare), Stock(17_000, 2, Price)));
 
+    // The spare cannot write the common values, since its service refuses one of them.
+    [Fact]
+    public void A_new_author_that_still_has_its_own_value_takes_no_write_of_it() => Assert.Matches(
+        "ann gets 409 .*may still have the overrides",
+        StoryOf(
+            "none", Stock(500, 1, Price), Override(600, "", "", "${site}"), Stock(12_000, 2, Price) with { RefusedAt = Spare },
+            new TakeFleet(25_000, Spare), Stock(28_000, 3, Price)));
+
     [Fact]
     public void A_canary_that_crashes_during_its_soak_halts_the_edition()
     {
