@@ -110,8 +110,9 @@ internal sealed class FollowPlan
 
     private IEnumerable<Placed> StepsOf(Entry entry, bool isAuthor)
     {
+        // A run that the site has passed stays so when a take goes on from an edition that lacks its deletion.
         var held = _held.GetValueOrDefault(entry.Id);
-        if (held is { State: HoldingState.Passed } && entry.Removed != 0) yield break;
+        if (held is { State: HoldingState.Passed } && (entry.Removed != 0 || entry.Is(EntryMarks.Run))) yield break;
 
         if (held is null) yield return new(entry.Created, new(FollowStepKind.Write, entry));
         else if (held.IsStale || held.Entry.Content != entry.Content || held.Entry.Marks != entry.Marks || !held.IsAt(entry))
