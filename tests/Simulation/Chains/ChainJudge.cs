@@ -80,10 +80,13 @@ internal sealed class ChainJudge(ChainFacts facts)
             && (own.Store == write.After.Store || keepsStore));
         if (editions.Count == 0) yield return (allowed.Count == 0 ? Gates : OwnValues, "");
 
-        // A missing resource is created at the place of its first write, in its last state.
-        if (editions.Count == 0 || write.Before is null || write.Before.Value == value || facts.HasLed(site, write.At)) yield break;
+        if (editions.Count == 0 || IsOfNewResource(write) || write.Before!.Value == value || facts.HasLed(site, write.At)) yield break;
         foreach (var wrong in OfOrder(write, editions)) yield return wrong;
     }
+
+    // A resource comes at the place of its create, in its last state. So does one that was deleted and created again.
+    private bool IsOfNewResource(Stocked write) => write.Before is null || History.All<Stocked>(write.At).Any(create =>
+        create is { IsOfAgent: false, Before: null } && create.Item == write.Item && create.At > facts.PlaceOf(write.Before.Value));
 
     private IEnumerable<(string Promise, string Detail)> OfOrder(Stocked write, List<ChainEdition> editions)
     {

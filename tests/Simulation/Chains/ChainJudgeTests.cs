@@ -141,7 +141,8 @@ public sealed class ChainJudgeTests
     [Fact]
     public void A_refusal_holds_the_later_writes_of_its_release_back()
     {
-        FleetFact[] begun = [Asked("chart1", "write4"), Asked("chart2", "write5"), Head(1, Refused, Refused, 0)];
+        var later = Asked("chart2", "write5") with { Before = new("earlier") };
+        FleetFact[] begun = [Asked("chart1", "write4"), later, Head(1, Refused, Refused, 0)];
         Finds(null, [.. begun, Wrote(Canary, "price", "write6"), Wrote(Shop, "chart2", "write5")]);
         Finds(ChainJudge.HeldBack, [.. begun, Wrote(Canary, "chart2", "write5")]);
     }
@@ -153,6 +154,7 @@ public sealed class ChainJudgeTests
         var (run, write) = (new Stocked(Shop, "migrate1", null, new("migrate1")), Wrote(Shop, "web", "write1"));
         Finds(null, [.. begun, run, write with { Ms = Cluster.WorkMs }]);
         Finds(null, [.. begun, Asked("migrate2", "migrate2"), write]);
+        Finds(null, [.. begun, Asked("web", "again"), write]);
         Finds(null, [.. begun, run, new DiskLost(Shop), run]);
         Finds(ChainJudge.Migrates, [.. begun, write]);
         Finds(ChainJudge.Migrates, [.. begun, run, write]);

@@ -115,6 +115,14 @@ public sealed class ChainStoryTests
         Assert.DoesNotMatch(Wrote(Shop, "migrate2"), story);
     }
 
+    // From --chains 1: seed 22. The spare goes on from the edition that was signed while the hook ran.
+    [Fact]
+    public void A_former_author_does_not_run_its_hook_again_when_a_take_lacks_its_deletion() => Assert.DoesNotMatch(
+        Wrote(Office, "migrate2"),
+        StoryOf(
+            "none", Stock(500, 1, Price), Stock(12_500, 2, Price) with { Migrates = true }, new TakeFleet(16_000, Spare),
+            LastsUntil(25_000)));
+
     [Fact]
     public void A_failed_hook_holds_all_later_writes_back()
     {
@@ -145,7 +153,7 @@ public sealed class ChainStoryTests
     private static string StoryOf(string soak, params Step[] steps)
     {
         var waves = ImmutableSortedDictionary<string, int>.Empty
-            .Add(Spare, FleetScenario.LastWave).Add(Canary, 1).Add(Shop, FleetScenario.LastWave);
+            .Add(Office, FleetScenario.LastWave).Add(Spare, FleetScenario.LastWave).Add(Canary, 1).Add(Shop, FleetScenario.LastWave);
         var plan = new FleetScenario(waves) { Chain = new([Shop], [Shop]) };
         return Telling.Passes(FleetScenario.With(1, 4, plan, [FleetCommand.Found(0, Office, soak), .. steps])).Split("a person mends")[0];
     }
