@@ -15,7 +15,8 @@ internal sealed record ChainFacts(FleetHistory History, FleetScenario Plan, IRea
         var labels = new Dictionary<string, string> { ["kind"] = "shop" };
         if (WaveOf(site) < FleetScenario.LastWave) labels["wave"] = $"{WaveOf(site)}";
         if (Plan.Chain!.North.Contains(site)) labels["region"] = "north";
-        if (!Plan.Chain.Unnumbered.Contains(site) || IsMended(at)) labels["store"] = $"no{site[^1]}";
+        var isNumbered = History.All<Commanded>(at).Any(one => (one.Verb, one.Detail) == (Commanded.Number, site));
+        if (!Plan.Chain.Unnumbered.Contains(site) || isNumbered || IsMended(at)) labels["store"] = $"no{site[^1]}";
         return labels;
     }
 

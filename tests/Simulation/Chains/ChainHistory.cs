@@ -114,10 +114,10 @@ internal sealed record Stocked(string Site, string Item, Goods? Before, Goods? A
 
 /// <summary>A person has asked for a command, or a client for a deletion.</summary>
 /// <param name="Verb">The command; <see cref="Unstock"/> for the deletion of an item.</param>
-/// <param name="Detail">The command's body, or the item.</param>
+/// <param name="Detail">The command's body, the item, or the site that gets its <see cref="Number"/>.</param>
 internal sealed record Commanded(string Verb, string Detail = "") : ChainFact
 {
-    public const string Unstock = "unstock", Mend = "mend";
+    public const string Unstock = "unstock", Number = "number", Mend = "mend";
 }
 
 /// <summary>One author has acknowledged a sync hook, its deletion after its success, and then a value.</summary>

@@ -81,6 +81,10 @@ internal sealed class ChainRun
             case Proceed proceed:
                 Carry(new FleetCommand(0, proceed.Site, "proceed"));
                 break;
+            case NumberShop number:
+                _chain.Note(new Commanded(Commanded.Number, number.Site));
+                _world.Watch("labels", LabelAsync([number.Site]));
+                break;
             case CrashPods crash:
                 _world.Tell(crash.Site, null, $"its pods crash for {crash.ForMs} ms");
                 _chain[crash.Site].DownUntilMs = _world.NowMs + crash.ForMs;

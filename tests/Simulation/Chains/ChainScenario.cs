@@ -59,6 +59,9 @@ internal sealed record FleetCommand(int AtMs, string Site, string Verb, string B
     }
 }
 
+/// <summary>An administrator gives a site the label <c>store</c>. Only stories have it, since judges take it for done.</summary>
+internal sealed record NumberShop(int AtMs, string Site) : Step(AtMs);
+
 /// <summary>All pods of a site crash for a while.</summary>
 internal sealed record CrashPods(int AtMs, string Site, int ForMs) : Step(AtMs);
 

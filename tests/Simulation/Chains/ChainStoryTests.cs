@@ -26,6 +26,11 @@ public sealed class ChainStoryTests
     }
 
     [Fact]
+    public void A_site_that_gets_the_label_needs_no_new_edition() => Assert.Matches(
+        $"(?s)which Site4 lacks.*{Wrote(Shop, Price)}[^\n]*own-no4",
+        StoryOf("none", Override(100, "", "kind=shop", "${labels.store}"), Stock(500, 1, Price), new NumberShop(20_000, Shop)));
+
+    [Fact]
     public void A_tie_fails_a_site_until_more_labels_decide_it()
     {
         var story = StoryOf(
