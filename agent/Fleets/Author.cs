@@ -112,6 +112,12 @@ internal sealed class Author
 
     private Epoch EpochNow => Head.Epoch.AfterThefts(_parts.Trust.Distrust.Stolen.Count);
 
+    // Earlier agents cannot read an edition that was signed under a window or a limit, even after that setting has ended.
+    private bool IsNeedlesslyGated =>
+        Head is { IsStable: true, Selector.IsPlain: true, Settings: { GatesSites: false, IsPaused: false } } && _hold is null
+        && _fleet.Editions.Find(Head.Newest.Root) is { IsGated: true, Overrides.IsEmpty: true }
+        && Waves.Sites(Head).Exists(static site => site.Excuse == Excuse.NeedsUpgrade);
+
     private string Full => $"the fleet {_fleet.Name} is full, with {Draft.Count} resources. Put new resources into another fleet";
 
     /// <summary>Removes the files of an author that has ended.</summary>
@@ -283,7 +289,7 @@ internal sealed class Author
         {
             if (_fleet.Author != this) return WorkResult.Done;
             var isDue = _parts.HasPassed(_lastWriteAt, QuietMs) || _parts.HasPassed(_firstWriteAt, GatherMaxMs);
-            if (await SettleAsync() && isDue && _log.Count > 0 && Draft.Holds.Count == 0 && !AwaitsRollout) Seal();
+            if (await SettleAsync() && isDue && (_log.Count > 0 || IsNeedlesslyGated) && Draft.Holds.Count == 0 && !AwaitsRollout) Seal();
 
             // Newcomers cannot check a signature of former keys. A head is of use only when somebody hears it.
             var isOutdated = _asksAgain || Head.Statement!.Signer != _parts.Trust.Key || EpochNow != Head.Epoch;
@@ -292,7 +298,7 @@ internal sealed class Author
 
         await Waves.AdvanceAsync(this);
         var isBusy = IsUnsettled || (_log.Count > 0 && _hold is null) || _asksAgain || EpochNow != Head.Epoch || Waves.IsWaiting;
-        return isBusy ? WorkResult.Poll : WorkResult.Done;
+        return isBusy || IsNeedlesslyGated ? WorkResult.Poll : WorkResult.Done;
     }
 
     private void Seal()
