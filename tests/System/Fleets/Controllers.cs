@@ -19,6 +19,9 @@ internal sealed class Controllers : IAsyncDisposable
     /// <summary>The image whose Jobs fail.</summary>
     public string Failing { get; set; } = "";
 
+    /// <summary>The image whose Deployments have no available pod.</summary>
+    public string Crashing { get; set; } = "";
+
     public async Task<JsonNode?> ReadAsync(string path)
     {
         using var response = await _api.GetAsync(path);
@@ -38,7 +41,7 @@ internal sealed class Controllers : IAsyncDisposable
         while (!_ending.IsCancellationRequested)
         {
             await Task.Delay(300);
-            await SettleAsync("/apis/apps/v1", "deployments", RolledOut);
+            await SettleAsync("/apis/apps/v1", "deployments", one => ImageOf(one) == Crashing ? Crashed(one) : RolledOut(one));
             await SettleAsync("/apis/batch/v1", "jobs", Ended);
             await SettleAsync("/api/v1", "persistentvolumeclaims",
                 claim => (string?)claim["status"]?["phase"] == "Bound" ? null : """{"phase":"Bound"}""");
@@ -66,6 +69,12 @@ internal sealed class Controllers : IAsyncDisposable
             {"observedGeneration":{{generation}},"replicas":#,"updatedReplicas":#,"readyReplicas":#,"availableReplicas":#,"conditions":[
              {"type":"Available","status":"True"},{"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}]}
             """.Replace("#", $"{deployment["spec"]!["replicas"]}", StringComparison.Ordinal);
+
+    private static string? Crashed(JsonNode deployment) => deployment["status"]?["availableReplicas"] is null ? null : """
+        {"readyReplicas":null,"availableReplicas":null,"conditions":[
+         {"type":"Available","status":"False","reason":"MinimumReplicasUnavailable"},
+         {"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}]}
+        """;
 
     private string? Ended(JsonNode job) => job["status"]?["conditions"] is not null ? null
         : ImageOf(job) == Failing ? """

@@ -63,6 +63,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await JoinAsync(Spare, await CheopsAsync(Office, "invite", "Site2"));
         await JoinAsync(Canary, await CheopsAsync(Office, "invite", "Site*", "--count", "2", "--label", "kind=shop"));
         await CheopsAsync(Office, "sites", "label", "Site3", "wave=1");
+        await CheopsAsync(Office, "fleets", "set", "till", "--service", "kube", "--labels", "kind=shop", "--soak", "none");
         string[] install = ["-n", "till", "upgrade", "--install", "till", Chart, "--create-namespace", "--wait"];
         Require(await sites.HelmAsync(Office, "", [Places.Cheops, "run", "--scope", "fleet(till, kind=shop)", "--"], install), 0);
         await CheopsAsync(Office, "fleets", "till", "--wait");
