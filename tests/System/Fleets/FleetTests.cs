@@ -26,7 +26,7 @@ public sealed class FleetTests : Chain
         await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"until":"2031-01-01T00:00:00Z"}""");
         await ExpectAsync(200, Office, "PATCH", $"/v1/orders/{order}", Till, """{"count":5}""");
         await ExpectAsync(200, Office, "DELETE", "/v1/items/milk", Till);
-        Assert.Matches(@"last +passed +2 +1 +0 +0 +0 +1", await RunAsync(Office, "fleets", "till", "--wait"));
+        Assert.Matches(@"last +passed +2 +1 +0 +0 +0 +0 +1", await RunAsync(Office, "fleets", "till", "--wait"));
 
         await Office.KillAsync();
         await sleeper.StartAsync();
