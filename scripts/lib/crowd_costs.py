@@ -8,6 +8,7 @@ import os
 import re
 import statistics
 import subprocess
+import tempfile
 import time
 from collections import Counter, defaultdict
 from collections.abc import Callable
@@ -146,7 +147,8 @@ def count_merge(sites: list[Site]) -> None:
 class Chain:
     """A fleet of 200 items in three waves. Its author is the first site behind NAT."""
 
-    def __init__(self, sites: list[Site]) -> None:
+    def __init__(self, sites: list[Site], overrides: int) -> None:
+        self.overrides = overrides
         self.sites, self.author, self.sleepers = sites, sites[REACHABLE], sites[len(sites) - len(sites) * 6 // 10:]
         self.shops = [site for site in sites if site is not self.author]
         self.awake = [site for site in self.shops if site not in self.sleepers]
@@ -158,6 +160,9 @@ class Chain:
         for number in range(200):
             send(self.author, "POST", "/v1/items", "fleet(till, kind=shop)", {"name": f"item-{number}", "price": 1})
         self.spread(self.shops, "item-199", price=1)
+        if self.overrides:
+            self.show(f"setting {self.overrides} overrides", self.shops, cost(self.sites, lambda: self.override(self.overrides)))
+            self.show("one override", self.shops, cost(self.sites, lambda: self.override(1)))
         self.sleep()
         idle = self.wake("item-199", price=1)
         self.show("one price", self.shops, cost(self.sites, self.change_price))
@@ -167,6 +172,16 @@ class Chain:
         woken = self.wake("item-109", note=THINGS[self.author.address]["/v1/items/item-109"]["note"])
         hidden = spread_of([(woken[site.name] - idle[site.name]) / 1000 for site in self.sleepers])
         print(f"| waking after both, beyond waking to no news | | {hidden} | | {len(links_on_demand(self.sites))} |")
+
+    def override(self, count: int) -> None:
+        """Gives the shops in turn a new value in the first item, then in the second, and so on. Random values do not pack well."""
+        values = [(self.shops[at % len(self.shops)], f"/v1/items/item-{at // len(self.shops)}", os.urandom(4).hex()) for at in range(count)]
+        with tempfile.NamedTemporaryFile("w", suffix=".json") as file:
+            json.dump([{"resource": path, "site": site.name, "field": "store", "value": value} for site, path, value in values], file)
+            file.flush()
+            self.author.say("fleets", "override", "till", "--file", file.name)
+        until("each shop has its values", lambda: all(THINGS[site.address][path].get("store") == value for site, path, value in values))
+        self.author.say("fleets", "till", "--wait")
 
     def change_price(self) -> None:
         send(self.author, "PATCH", "/v1/items/item-7", "fleet(till)", {"price": 2})
