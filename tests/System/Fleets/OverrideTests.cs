@@ -1,5 +1,4 @@
 using System.Text;
-using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Fleets;
 
