@@ -89,7 +89,8 @@ def until(what: str, holds: Callable[[], bool]) -> None:
 
 def carried(sites: list[Site]) -> Counter[str]:
     """The bytes of each site's present connections."""
-    owners = {server: site.name for site in sites for server in site.servers()}
+    # A site's server accepts connections, and its agent dials them.
+    owners = {process: site.name for site in sites for process in [str(site.agent.pid), *site.servers()]}
     listed = subprocess.run(["ss", "-HOtinp", "( sport = 7422 or dport = 7422 )"], capture_output=True, text=True, check=True).stdout
     total: Counter[str] = Counter()
     for line in listed.splitlines():
