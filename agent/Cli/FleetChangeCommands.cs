@@ -139,7 +139,7 @@ internal static class FleetChangeCommands
     private static Task<ApiReply> SendAsync(Invocation invocation, ApiClient client, FleetChangeRequest request)
     {
         var variables = invocation.Context.Environment;
-        request.User = variables.GetValueOrDefault("SUDO_USER") ?? variables.GetValueOrDefault("USER");
+        request.User = variables.GetValueOrDefault("SUDO_USER") ?? variables.GetValueOrDefault("USER") ?? Environment.UserName;
         var target = $"{FleetCommands.PathOf(invocation)}/{invocation.Command.Name.Split(' ')[1]}";
         return client.PostAsync(target, Bounds.OperationWaitMaxMs, ApiJson.Print(request));
     }

@@ -233,7 +233,17 @@ internal static class Gauges
     public static readonly Gauge Incidents = new(
         "cheops_incidents",
         "Incidents at this site that are not dismissed yet: damaged data and interrupted changes.",
-        static now => [new(now.Incidents.Length) { Detail = now.Incidents is [var oldest, ..] ? oldest.Summary : "" }]);
+        static now =>
+        [
+            new(now.Incidents.Length)
+            {
+                Detail = now.Incidents switch
+                {
+                    [var oldest, .., var newest] => $"{oldest.Summary.TrimEnd('.')}. The latest: {newest.Summary}",
+                    _ => now.Incidents.FirstOrDefault()?.Summary ?? "",
+                },
+            },
+        ]);
 
     public static readonly Gauge DiskFree = new(
         "cheops_disk_free_bytes",

@@ -11,6 +11,7 @@ metadata: { name: till }
 stringData:
   account: store-0000
   bank: central
+  password: common
 ---
 apiVersion: v1
 kind: Service
