@@ -264,6 +264,10 @@ internal sealed class BaselineUpdates(
         if (isClean) result.Note = note with { CleanAfter = result.LastWrite };
     }
 
+    // A service that shows all writes may show one under another name, as Kubernetes does a Secret's stringData.
+    private static bool HidesSecret(Result result) =>
+        result.Write.Written.HasWriteOnly && result.Operation.ResourceProfile?.Traits.EchoesWrites != true;
+
     private void Conclude(Result result)
     {
         var (note, key, operation) = (result.Note, result.Record.Key, result.Operation);
@@ -272,9 +276,8 @@ internal sealed class BaselineUpdates(
         if (result.After.Fields is not null) note = note.With(NoteMarks.Bulky, result.After.IsBulky);
         if (result.After is { Fields: not null, IsBulky: false })
         {
-            // A service that shows all writes may show one under another name, as Kubernetes does a Secret's stringData.
-            var hidesSecret = result.Write.Written.HasWriteOnly && operation.ResourceProfile?.Traits.EchoesWrites != true;
-            note = note.With(isOfItem && result.Write.HasOtherForm ? NoteMarks.OtherForm : 0).With(hidesSecret ? NoteMarks.WriteOnly : 0);
+            note = note.With(isOfItem && result.Write.HasOtherForm ? NoteMarks.OtherForm : 0)
+                .With(HidesSecret(result) ? NoteMarks.WriteOnly : 0);
         }
 
         if (isOfItem) note = WithStored(note, result);
