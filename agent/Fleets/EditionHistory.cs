@@ -50,12 +50,17 @@ internal sealed class EditionHistory
         _notes = [];
     }
 
-    /// <summary>Asks the author for the notes that this admin site lacks. After a failure, the next head has it ask again.</summary>
+    // Without CHEOPS_ADMINS every site is an admin, and a link of each to the author would cost more than the edition.
+    private string SourceOf(Head head) => _parts.Links.Neighbours.Select(static one => one.Name)
+        .Where(site => _parts.Trust.IsAdmin(site) && !_parts.Links.IsEarlier(site)).OrderBy(site => site != head.Author)
+        .FirstOrDefault(head.Author);
+
+    /// <summary>Asks for the notes that this admin site lacks. After a failure, the next head has it ask again.</summary>
     private async Task FetchAsync(Head head)
     {
         if (head.Newest.IsNone || head.Author == _parts.Site || _notes.Any(one => one.Name == head.Newest)) return;
         var request = (_notes.LastOrDefault()?.Name ?? default).Write(new EntryWriter().Text(head.Name));
-        if (Read(await _parts.Links.CallAsync(head.Author, FleetCall.History, request.Written) ?? default) is not [_, ..] told) return;
+        if (Read(await _parts.Links.CallAsync(SourceOf(head), FleetCall.History, request.Written) ?? default) is not [_, ..] told) return;
         using var turn = await _fleet.TakeTurnAsync();
         if (_fleet.Author is null && _fleet.Head.Epoch == head.Epoch && !_fleet.Ending.IsDue)
             Keep([.. _notes.Where(one => told[0].Name.IsAfter(one.Name)), .. told]);

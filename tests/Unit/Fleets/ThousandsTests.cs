@@ -21,15 +21,19 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
         _world.Simulator.Run(() => LiveAsync(30, overrides, atAuthorMax: 500_000), TimeSpan.FromHours(1));
 
     [Fact]
+    public void So_it_does_where_every_site_is_an_admin() =>
+        _world.Simulator.Run(() => LiveAsync(30, overrides: 500, atAuthorMax: 500_000, areAdmins: true), TimeSpan.FromHours(1));
+
+    [Fact]
     [Trait("Tier", "long")]
     public void So_it_does_with_thousands_of_shops() =>
         _world.Simulator.Run(() => LiveAsync(2_000, overrides: 500, atAuthorMax: 2_500_000), TimeSpan.FromHours(1));
 
-    private async Task LiveAsync(int count, int overrides, int atAuthorMax)
+    private async Task LiveAsync(int count, int overrides, int atAuthorMax, bool areAdmins = false)
     {
         _world.Add("office", isAdmin: true).Start();
         _world.SharedLabels = Office.Labels;
-        WorldSite[] shops = [.. Enumerable.Range(0, count - 1).Select(at => _world.Add($"shop-{at:0000}", isReachable: at < 3))];
+        WorldSite[] shops = [.. Enumerable.Range(0, count - 1).Select(at => _world.Add($"shop-{at:0000}", areAdmins, isReachable: at < 3))];
         Office.Labels.Sign(shops.Index().ToDictionary(one => one.Item.Name, one => Labels.Parse(WaveOf(one.Index, count))!));
         Office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Sought);
         for (var at = 0; at < 200; at++) await Office.Service.WriteAsync($"/v1/items/item-{at}", Encoding.UTF8.GetBytes($"price {at}"));
