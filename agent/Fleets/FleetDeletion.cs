@@ -33,7 +33,7 @@ internal sealed class FleetDeletion(FleetParts parts, Author author)
         }
 
         var removes = request.Resources is null ? AreAllDeletedByUsers(head) : request.Resources == FleetChangeRequest.Remove;
-        if (removes && !isEmpty && sites.FindAll(head.Settings.IsPinned) is [_, ..] pinned)
+        if (removes && sites.FindAll(head.Settings.IsPinned) is [_, ..] pinned)
         {
             throw new FleetException(
                 409, $"the removal would reach pinned sites too ({SettingCommands.Some(pinned)}). "
@@ -59,8 +59,9 @@ internal sealed class FleetDeletion(FleetParts parts, Author author)
     }
 
     // A site that was down may still have what users have deleted. But a fleet may also be empty because a take has lost its editions.
-    private bool AreAllDeletedByUsers(Head head) =>
-        head.Epoch.IsFounding && author.Waves.Sites(head).TrueForAll(static site => site.State != FollowState.Differs);
+    // And a pinned site still runs what the others have deleted.
+    private bool AreAllDeletedByUsers(Head head) => head is { Epoch.IsFounding: true, Settings.Pins: [] }
+        && author.Waves.Sites(head).TrueForAll(static site => site.State != FollowState.Differs);
 
     private static bool IsResource(Entry entry) => entry.Removed == 0 && !entry.Is(EntryMarks.Brought);
 }

@@ -205,6 +205,20 @@ public sealed class FleetSettingTests : CommandedChain
     }
 
     [Fact]
+    public async Task The_deletion_of_an_emptied_fleet_removes_nothing_at_a_pinned_site()
+    {
+        await OpenAsync();
+        await RunAsync("pin", new() { Sites = [Shop] });
+        await WriteAsync(200, "DELETE", Tea);
+        await UntilFleetAsync(Office, "the deletion is stable", static fleet => fleet is { State: FleetInfo.IsStable, Stable: 2 });
+
+        Assert.Contains("unpin", await RefusedAsync("delete", new() { Resources = FleetChangeRequest.Remove }), StringComparison.Ordinal);
+        await RunAsync("delete");
+        await UntilFleetAsync(Shop, "the fleet has ended", static fleet => fleet.State == FleetInfo.Deleted);
+        Assert.Equal("- 5 -", Teas("price"));
+    }
+
+    [Fact]
     public async Task The_history_outlasts_a_take()
     {
         SecondAdmin = Shop;
