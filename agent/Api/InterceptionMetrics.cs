@@ -22,7 +22,8 @@ public static class InterceptionMetrics
     {
         metrics.Metric(
             "http_server_request_duration_seconds", MetricKind.Histogram,
-            "Time from a request's headers to the end of its response. A request without a response has no status code.");
+            "Time from a request's headers to the end of its response. A request without a response has no status code. "
+            + "A gRPC call has its code in rpc_grpc_status_code, and the HTTP status that stands for it.");
         foreach (var (service, counters) in all) Durations(metrics, counters.Durations, Of(service));
         metrics.Metric("http_server_active_requests", MetricKind.Gauge, "Requests in progress.");
         foreach (var (service, counters) in all)
@@ -53,6 +54,9 @@ public static class InterceptionMetrics
                 if (counters.Refusals(refusal) is > 0 and var count)
                     metrics.Sample(count, Of(service), new MetricLabel("reason", refusal.ToString()));
             }
+
+            if (counters.Http2Malformed is > 0 and var bad) metrics.Sample(bad, Of(service), new MetricLabel("reason", "MalformedHttp2"));
+            if (counters.Http2Floods > 0) metrics.Sample(counters.Http2Floods, Of(service), new MetricLabel("reason", "Http2Flood"));
         }
 
         Connections(metrics, all);
@@ -72,6 +76,7 @@ public static class InterceptionMetrics
             MetricLabel[] own = series.Status == 0
                 ? [.. labels, Method(series.MethodName), Scheme(series.Scheme)]
                 : [.. labels, Method(series.MethodName), Scheme(series.Scheme), new MetricLabel("http_response_status_code", status)];
+            if (series.Code is { } code) own = [.. own, new("rpc_grpc_status_code", ((int)code).ToString(CultureInfo.InvariantCulture))];
             metrics.Series(RequestDurations.BucketBounds.AsSpan(), counts, series.Sum, own);
         }
     }

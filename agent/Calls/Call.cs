@@ -4,6 +4,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Transport;
+using Cheops.Agent.Transport.Http2;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
@@ -96,6 +97,13 @@ internal sealed class Call : IForClient, ITimed
     /// <summary>What came of it, for whoever decides what is done next.</summary>
     public AttemptOutcome Outcome { get; private set; }
 
+    /// <summary>The code of a gRPC call whose response is an error as a whole; null for any other response, and for none.</summary>
+    public GrpcCode? Code => HasAnswer && _connection.IsGrpc ? Grpc.CodeIn(Answer) : null;
+
+    /// <summary>What the outcome says of the service's health. Of gRPC's errors only UNAVAILABLE tells against it.</summary>
+    public AttemptOutcome Health =>
+        Outcome.Kind == AttemptKind.Answered && Code is not (null or GrpcCode.Unavailable) ? AttemptOutcome.Answered(200) : Outcome;
+
     /// <summary>What to answer when there is no answer; null when there is one, or the client is gone.</summary>
     public Problem? Problem { get; private set; }
 
@@ -141,7 +149,9 @@ internal sealed class Call : IForClient, ITimed
     public Call Failed(CallFailure failure, string service)
     {
         Problem = CallProblems.Of(failure, service, _connection!, _bodyRefusal);
-        Outcome = _connection!.Error is LinkException { NothingExecuted: true } ? AttemptOutcome.NotReached : AttemptOutcome.Lost;
+        Outcome = _connection!.Error is LinkException { NothingExecuted: true } or StreamRefusedException
+            ? AttemptOutcome.NotReached
+            : AttemptOutcome.Lost;
         return Close();
     }
 
@@ -167,7 +177,7 @@ internal sealed class Call : IForClient, ITimed
 
     private void AwaitHead()
     {
-        if (!_hasHead) Await(Awaited.Head, _question?.TimeMaxMs ?? Bounds.ResponseTimeMaxMs);
+        if (!_hasHead) Await(Awaited.Head, _question?.TimeMaxMs ?? _exchange.Grpc?.WaitMs ?? Bounds.ResponseTimeMaxMs);
     }
 
     private void Await(Awaited what, int ms)
@@ -427,6 +437,7 @@ internal sealed class Call : IForClient, ITimed
                 AwaitHead();
                 if (piece.IsEmpty)
                 {
+                    exchange.Grpc?.NoteSent();
                     BodyWriter.WriteEnd(connection.Output, body.Framing, body.Trailers);
                     await connection.Output.FlushAsync();
                     AwaitHead();
@@ -517,7 +528,7 @@ internal sealed class Call : IForClient, ITimed
 
             fromService = false;
             LetGoOfClient();
-            BodyWriter.WriteEnd(output, framing, body.Trailers);
+            exchange.EndAnswer(framing, body.Trailers);
             await output.FlushAsync();
             exchange.Disarm();
             _isDiscarding = true;

@@ -27,6 +27,9 @@ internal readonly struct PlannedRequest
     /// <summary>What the request's path names.</summary>
     public PathMatch Match => Exchange.MatchIn(Profile);
 
+    /// <summary>Whether what is sent is a gRPC call. A question on its behalf is none.</summary>
+    public bool IsGrpc => Exchange.Grpc is not null && Question is null;
+
     /// <summary>The workflow it belongs to; null when it has no scope.</summary>
     public Workflow? Workflow { get; init; }
 

@@ -70,6 +70,9 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     /// <summary>The answer's body.</summary>
     internal HttpBody Body { get; }
 
+    /// <summary>Whether it carries a gRPC call, and so no other request after it.</summary>
+    internal bool IsGrpc { get; init; }
+
     /// <summary>Whether it carried a request before this one.</summary>
     internal bool IsReused { get; private set; }
 
@@ -124,7 +127,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
     /// <summary>Waits for another request, if there may be one.</summary>
     internal bool TryFallQuiet(long nowMs)
     {
-        if (!IsReusable || !_life.FallQuiet(nowMs, KeepAliveOffer.Of(Answer), isOwn: _own is not null)) return false;
+        if (IsGrpc || !IsReusable || !_life.FallQuiet(nowMs, KeepAliveOffer.Of(Answer), isOwn: _own is not null)) return false;
         IsReused = true;
         Body.End();
         Answer.Reset();
@@ -176,7 +179,7 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
         Input.AdvanceTo(read.Buffer.GetPosition(consumed));
         if (Answer.IsInterim) return HeadStep.Interim;
         EndWait(isHeard: true);
-        Body.Begin(Answer.Framing, Answer.ContentLength);
+        Body.Begin(Answer.Framing, Answer.ContentLength, IsGrpc);
         return HeadStep.Head;
     }
 

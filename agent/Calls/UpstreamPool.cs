@@ -43,13 +43,17 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         _deadlines = deadlines;
         _time = time;
         _sweep = deadlines.Register(DropStale);
+        Grpc = new GrpcConnections(connect, isSecure: false, deadlines);
     }
+
+    /// <summary>The connections of gRPC calls, which are made as the others are unless that is set.</summary>
+    internal GrpcConnections Grpc { get; init; }
 
     /// <summary>What Host says to the service when the client, being an old one, names none.</summary>
     public byte[] DefaultHost { get; init; } = [];
 
     /// <summary>Connections made since the start.</summary>
-    public long Opened => Interlocked.Read(ref _opened);
+    public long Opened => Interlocked.Read(ref _opened) + Grpc.Opened;
 
     /// <summary>Exchanges that found a connection waiting.</summary>
     public long Reused => Interlocked.Read(ref _reused);
@@ -93,6 +97,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
     /// <exception cref="IOException">The instance was not reached within <see cref="Bounds.ConnectTimeMaxMs"/>.</exception>
     internal ValueTask<UpstreamConnection> AcquireAsync(in PlannedRequest request, bool asFrontProxy, bool fresh)
     {
+        if (request.IsGrpc) return AcquireStreamAsync(asFrontProxy, request.Impatience);
         var exchange = request.Exchange;
         var onlyOnce = request.Question is null && (!exchange.Request.IsIdempotent || exchange.Request.Framing != BodyFraming.None);
         return exchange.SignedIn is { } client
@@ -100,6 +105,17 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
                 OwnConnection.Of(client, this, asFrontProxy), asFrontProxy, fresh, mayWait: exchange.Origin.SignedIn is not null)
             : AcquireAsync(asFrontProxy, fresh, onlyOnce, request.Impatience);
     }
+
+    private ValueTask<UpstreamConnection> AcquireStreamAsync(bool asFrontProxy, Impatience? impatience)
+    {
+        if (Grpc.TryOpen(asFrontProxy) is not { } stream)
+            return OpenAsync(asFrontProxy, impatience?.ConnectTimeMaxMs ?? Bounds.ConnectTimeMaxMs, isGrpc: true);
+        Interlocked.Increment(ref _reused);
+        return new(ConnectionOver(stream, isGrpc: true));
+    }
+
+    private UpstreamConnection ConnectionOver(Channel channel, bool isGrpc) =>
+        new(channel, _deadlines) { DefaultHost = DefaultHost, Life = new ConnectionLife(_deadlines.NowMs), Heads = Heads, IsGrpc = isGrpc };
 
     // Once a client has signed in connections, each of its requests is on its own: a service may take any for a part of that.
     private async ValueTask<UpstreamConnection> AcquireOwnAsync(OwnConnection own, bool asFrontProxy, bool fresh, bool mayWait)
@@ -171,16 +187,16 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         }
     }
 
-    private async ValueTask<UpstreamConnection> OpenAsync(bool asFrontProxy, int timeMaxMs = Bounds.ConnectTimeMaxMs)
+    private async ValueTask<UpstreamConnection> OpenAsync(bool asFrontProxy, int timeMaxMs = Bounds.ConnectTimeMaxMs, bool isGrpc = false)
     {
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(timeMaxMs), _time);
         var batch = Heads.Begin();
         Channel? channel = null;
         try
         {
-            channel = await _connect(asFrontProxy, limit.Token);
-            Interlocked.Increment(ref _opened);
-            return new(channel, _deadlines) { DefaultHost = DefaultHost, Life = new ConnectionLife(_deadlines.NowMs), Heads = Heads };
+            channel = await (isGrpc ? Grpc.OpenAsync(asFrontProxy, limit.Token) : _connect(asFrontProxy, limit.Token));
+            if (!isGrpc) Interlocked.Increment(ref _opened);
+            return ConnectionOver(channel, isGrpc);
         }
         catch (OperationCanceledException e)
         {
@@ -275,5 +291,6 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
 
         _sweep.Dispose();
         foreach (var connection in all) await connection.DisposeAsync();
+        await Grpc.DisposeAsync();
     }
 }

@@ -101,6 +101,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
                 new UpstreamPool(_connectors[service.Name].ConnectAsync, _deadlines, context.Time)
                 {
                     DefaultHost = Encoding.ASCII.GetBytes(HostPort.Print(service.Upstream!.Host, service.Upstream.Port)),
+                    Grpc = new(_connectors[service.Name].ConnectHttp2Async, service.Upstream.Tls, _deadlines),
                 }));
         _calls = new CallCounters(context.Time);
         _named = new NamedPeers(_settings, context.Data, Warn);

@@ -134,7 +134,7 @@ internal sealed class AgentListeners(
         select KeyValuePair.Create(at.Key, new ListenerService(at.Single().Name, Context(handler, counters[at.Single().Name])));
 
     private Listener MakeApiListener(System.Net.IPEndPoint address, IExchangeHandler api) => new(
-        new ListenerOptions(address, ApiAnswer.Service),
+        new ListenerOptions(address, ApiAnswer.Service) { TakesHttp2 = false },
         Context(api, new InterceptionCounters(), isTraced: false)
             with
         { IsDraining = static () => false, ErrorsOf = static _ => ProblemErrors.Instance, ErrorsExpectedBy = static _ => null },

@@ -49,16 +49,24 @@ internal static class Certificates
         WrittenFile.ReadText(file, Bounds.CertificateFileSizeMax) ?? throw new IOException($"{file} is too large");
 
     /// <summary>TLS options for the listeners of one service.</summary>
-    public static SslServerAuthenticationOptions ForListener(ListenerTlsSettings settings) =>
-        TlsOptions.ForServer(Identity(settings.CertificateFile, settings.KeyFile), Authorities(settings.ClientCaFile));
+    /// <remarks>ALPN takes the first of the server's protocols that the client offers.</remarks>
+    public static SslServerAuthenticationOptions ForListener(ListenerTlsSettings settings)
+    {
+        var options = TlsOptions.ForServer(Identity(settings.CertificateFile, settings.KeyFile), Authorities(settings.ClientCaFile));
+        options.ApplicationProtocols!.Insert(settings.PrefersHttp2 ? 0 : 1, SslApplicationProtocol.Http2);
+        return options;
+    }
 }
 
 /// <summary>Connects to one service's instance, as its settings say.</summary>
 internal sealed class ServiceConnector
 {
     private readonly UpstreamAddress _address;
-    private volatile SslClientAuthenticationOptions? _plain;
-    private volatile SslClientAuthenticationOptions? _asFrontProxy;
+    private volatile Sessions? _http1;
+    private volatile Sessions? _http2;
+
+    // The options without a certificate of the agent's, and with the front proxy's.
+    private sealed record Sessions(SslClientAuthenticationOptions Plain, SslClientAuthenticationOptions? AsFrontProxy);
 
     public ServiceConnector(ServiceSettings settings)
     {
@@ -72,21 +80,36 @@ internal sealed class ServiceConnector
         if (!_address.Tls) return;
         var tls = settings.UpstreamTls;
         var ca = Certificates.Authorities(tls.CaFile);
-        _plain = TlsOptions.ForClient(_address.Host, ca, own: null);
-        _asFrontProxy = tls is { CertificateFile: { } certificate, KeyFile: { } key }
-            ? TlsOptions.ForClient(_address.Host, ca, Certificates.Identity(certificate, key))
-            : null;
+        var own = tls is { CertificateFile: { } certificate, KeyFile: { } key } ? Certificates.Identity(certificate, key) : null;
+        (_http1, _http2) = (SessionsOf(SslApplicationProtocol.Http11), SessionsOf(SslApplicationProtocol.Http2));
+
+        Sessions SessionsOf(SslApplicationProtocol protocol) => new(Options(protocol, null), own is null ? null : Options(protocol, own));
+
+        SslClientAuthenticationOptions Options(SslApplicationProtocol protocol, SslStreamCertificateContext? shown)
+        {
+            var options = TlsOptions.ForClient(_address.Host, ca, shown);
+            options.ApplicationProtocols = [protocol];
+            return options;
+        }
     }
 
-    /// <summary>Makes a connection.</summary>
+    /// <summary>Makes a connection for HTTP/1.1.</summary>
     /// <exception cref="IOException">The instance was not reached.</exception>
-    public async ValueTask<Channel> ConnectAsync(bool asFrontProxy, CancellationToken cancellation)
+    public ValueTask<Channel> ConnectAsync(bool asFrontProxy, CancellationToken cancellation) =>
+        ConnectAsync(_http1, asFrontProxy, cancellation);
+
+    /// <summary>Makes a connection for HTTP/2.</summary>
+    /// <exception cref="IOException">The instance was not reached.</exception>
+    public ValueTask<Channel> ConnectHttp2Async(bool asFrontProxy, CancellationToken cancellation) =>
+        ConnectAsync(_http2, asFrontProxy, cancellation);
+
+    private async ValueTask<Channel> ConnectAsync(Sessions? tls, bool asFrontProxy, CancellationToken cancellation)
     {
-        if (asFrontProxy && _asFrontProxy is null)
+        if (asFrontProxy && tls?.AsFrontProxy is null)
             throw new IOException("the user can only be asserted with a front proxy's certificate: "
                 + "set CHEOPS_UPSTREAM_CERT and _KEY for this service, with https");
         var transport = await TcpDialer.ConnectAsync(_address.Host, _address.Port, cancellation);
-        if (_plain is null) return new BufferedChannel(transport);
-        return new BufferedChannel(await TlsTransport.DialAsync(transport, (asFrontProxy ? _asFrontProxy : _plain)!, cancellation));
+        if (tls is null) return new BufferedChannel(transport);
+        return new BufferedChannel(await TlsTransport.DialAsync(transport, asFrontProxy ? tls.AsFrontProxy! : tls.Plain, cancellation));
     }
 }

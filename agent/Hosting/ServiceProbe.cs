@@ -9,7 +9,7 @@ namespace Cheops.Agent.Hosting;
 /// <summary>
 /// Finds out whether one service responds. A service that sends response heads is not bothered; else a connection is made and closed.
 /// Once a request has waited for a second in which no head came, <c>HEAD /</c> tells a service that stands still from one that is slow on
-/// some path, or holds a long poll.
+/// some path, or holds a long poll. A service of gRPC may not speak HTTP/1.1, so its SETTINGS on a new connection are its response.
 /// </summary>
 internal sealed class ServiceProbe(LocalService service, TimeProvider time)
 {
@@ -75,8 +75,7 @@ internal sealed class ServiceProbe(LocalService service, TimeProvider time)
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, ending);
         try
         {
-            await using var connection = await service.Pool.OpenUncountedAsync(either.Token);
-            if (asks) await AskAsync(connection, either.Token);
+            await ReachAsync(asks, either.Token);
             (_reachedAt, Trouble) = (time.GetTimestamp(), "");
         }
         catch (IOException e)
@@ -90,6 +89,27 @@ internal sealed class ServiceProbe(LocalService service, TimeProvider time)
 
         // A busy service has the probe in its queue, and responds to others meanwhile.
         if (_heads.Heard != _heard) NoteResponse();
+    }
+
+    private async Task ReachAsync(bool asks, CancellationToken cancellation)
+    {
+        var grpc = service.Pool.Grpc;
+        if (grpc.IsSpoken && await grpc.RespondsAsync(cancellation))
+        {
+            NoteResponse();
+            return;
+        }
+
+        try
+        {
+            await using var connection = await service.Pool.OpenUncountedAsync(cancellation);
+            if (asks) await AskAsync(connection, cancellation);
+        }
+        catch (IOException) when (grpc is { IsSecure: true, IsSpoken: false })
+        {
+            // A server of gRPC alone may end a handshake that offers only HTTP/1.1.
+            if (!await grpc.RespondsAsync(cancellation)) throw;
+        }
     }
 
     private async Task AskAsync(UpstreamConnection connection, CancellationToken cancellation)

@@ -1,5 +1,6 @@
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Health;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Hosting;
 
@@ -20,8 +21,8 @@ internal sealed class ServiceStreaks(IEnumerable<LocalService> services, TimePro
         var (errors, others) = (0L, 0L);
         foreach (var series in service.Sent?.Durations.All ?? [])
         {
-            if (ErrorStreak.IsError(series.Status)) errors += series.Count;
-            else if (series.Status is > 0 and < 500) others += series.Count;
+            if (series.Code is { } code ? code == GrpcCode.Unavailable : ErrorStreak.IsError(series.Status)) errors += series.Count;
+            else if (series is { Code: not null } or { Status: > 0 and < 500 }) others += series.Count;
         }
 
         return new(service.Name, streak.Observe(errors, others, time.GetElapsedTime(0)));

@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Collections.Immutable;
-using System.Globalization;
 using System.IO.Pipelines;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Mesh;
@@ -38,6 +37,8 @@ public sealed class Exchange : ITimed, IInputOwner
         Write,
         Linger,
         Tunnel,
+        Call,
+        Unwanted,
     }
 
     private readonly Channel _channel;
@@ -98,6 +99,9 @@ public sealed class Exchange : ITimed, IInputOwner
 
     /// <summary>The workflow whose warnings go with the response; null for none, and for a service's call within one.</summary>
     internal Workflow? Workflow { get; set; }
+
+    /// <summary>The gRPC call that the request is; null for any other request.</summary>
+    internal GrpcCall? Grpc { get; private set; }
 
     /// <summary>The request's span; null while tracing is off.</summary>
     internal TraceSpan? Trace { get; set; }
@@ -200,6 +204,10 @@ public sealed class Exchange : ITimed, IInputOwner
         if (Request.SignsIn) SignedIn ??= new SignedInClient();
         _closeAfter = !Request.KeepAlive;
         RequestBody.Begin(Request.Framing, Request.ContentLength);
+        Grpc = GrpcCall.Is(Request, Origin) ? new GrpcCall(Request, _context.Time) : null;
+
+        // While the service takes no more of the request, nobody reads the stream, and a cancellation must reach it all the same.
+        if (Origin.IsHttp2 || Grpc is not null) _channel.WhenReset(NoteClientGone);
     }
 
     /// <summary>A service works on the request, which belongs to no workflow, until its response has ended. From any thread.</summary>
@@ -266,7 +274,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         var (client, server) = MemoryTransport.Pair();
         var context = _context with { Handler = handler, Counters = new(), IsDraining = static () => false, Spans = null };
-        _ = new ServerConnection(server, Origin with { SignedIn = SignedIn }, context) { Within = Trace }.RunAsync();
+        _ = new ServerConnection(server, Origin with { SignedIn = SignedIn, IsHttp2 = false }, context) { Within = Trace }.RunAsync();
         return client;
     }
 
@@ -370,6 +378,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         AnswerStarted = true;
         Status = ResponseEdits.Status ?? head.Status;
+        Grpc?.NoteHead(head);
         WarnOfUnscopedCalls(head.Bytes);
         AdmitIfSuccess();
         Links?.EditHead(head.Status, head, ResponseEdits);
@@ -389,6 +398,13 @@ public sealed class Exchange : ITimed, IInputOwner
         HeadWriter.WriteResponse(Output, head, ResponseEdits, framing, ConnectionOption(head.Status));
         ResponseEdits.Clear();
         return framing;
+    }
+
+    /// <summary>Writes what ends the body of the application's answer, without sending it.</summary>
+    internal void EndAnswer(BodyFraming framing, ReadOnlySpan<byte> trailers)
+    {
+        Grpc?.NoteTrailers(trailers);
+        BodyWriter.WriteEnd(Output, framing, trailers);
     }
 
     /// <summary>Takes an answer back of which nothing was sent, so that another can be given; false where that cannot be told.</summary>
@@ -433,7 +449,15 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         // What is under way is over with the connection, and says so too: the first reason is the one that counts.
         Failure ??= Placed(problem);
+        if (!ClientGone && Grpc?.Fail(Failure, AnswerStarted) is var (code, message)) _channel.EndCall(code, message);
         AbortClient();
+    }
+
+    /// <summary>Writes a line to the log about a connection that carries no request of its own.</summary>
+    internal void TellOfConnection(Problem problem)
+    {
+        Failure = Placed(problem);
+        _context.Log.Failed(this);
     }
 
     // Whoever finds a failure need not know where: every problem names the site that answers and the service.
@@ -447,21 +471,8 @@ public sealed class Exchange : ITimed, IInputOwner
 
     private void WriteProblem(Problem problem)
     {
-        var errors = ErrorForm;
-        var body = errors.Write(problem).Span;
-        var warning = errors.WarningFor(Request, problem);
-        WriteProblemHead(problem with { Status = errors.StatusFor(Request, problem) }, errors.MediaType, body.Length, warning);
-        if (Request.Method != Proto.Http.HttpMethod.Head) Output.Write(body);
-    }
-
-    private void WriteProblemHead(Problem problem, string mediaType, long size, string? warning = null)
-    {
-        var own = new FieldLines()
-            .Add("Cheops-Error"u8, $"stage={Problem.NameOf(problem.Stage)};retry-safe={(problem.RetrySafe ? "?1" : "?0")}");
-        if (problem is { RetrySafe: true, RetryAfter: > 0 and var seconds })
-            own.Add("Retry-After"u8, seconds.ToString(CultureInfo.InvariantCulture));
-        if (warning is not null) own.Add("Warning"u8, warning);
-        WriteOwnHead(problem.Status, mediaType, size, own);
+        var error = Grpc is { } call ? ErrorResponse.Of(problem, call) : ErrorResponse.Of(problem, ErrorForm, Request);
+        WriteOwn(error.Status, error.MediaType, error.Body.Span, error.Fields);
     }
 
     /// <summary>Answers with something small of Cheops' own.</summary>
@@ -687,9 +698,9 @@ public sealed class Exchange : ITimed, IInputOwner
         _closeAfter = true;
         Failure = Placed(problem);
         HeadWasLate = true;
-        var body = _errors.Write(Failure).Span;
-        WriteProblemHead(Failure, _errors.MediaType, body.Length);
-        Output.Write(body);
+        var error = ErrorResponse.Of(Failure, _errors, request: null);
+        WriteOwnHead(error.Status, error.MediaType, error.Body.Length, error.Fields);
+        Output.Write(error.Body.Span);
     }
 
     /// <summary>Forgets a head of which only a part came.</summary>
@@ -705,6 +716,7 @@ public sealed class Exchange : ITimed, IInputOwner
 
     internal void Arm(Phase phase, int ms)
     {
+        if (Grpc is { } call && phase is Phase.Body or Phase.Write) (phase, ms) = (Phase.Call, call.WaitMs);
         _phase = phase;
         _deadline.Arm(ms);
     }
@@ -737,6 +749,12 @@ public sealed class Exchange : ITimed, IInputOwner
             case Phase.Linger:
                 _counters.ClientStalled();
                 AbortClient();
+                break;
+            case Phase.Unwanted:
+                AbortClient();
+                break;
+            case Phase.Call:
+                Fail(Grpc!.IsOverdue ? Problems.DeadlinePassed() : Problems.CallIdle());
                 break;
             case Phase.Tunnel:
                 Fail(Problems.TunnelIdle());

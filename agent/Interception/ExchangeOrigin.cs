@@ -15,6 +15,12 @@ public sealed record ExchangeOrigin
     /// <summary><c>http</c> or <c>https</c>: how the client reached the first agent.</summary>
     public required string Scheme { get; init; }
 
+    /// <summary>Whether the request is a stream of HTTP/2.</summary>
+    public bool IsHttp2 { get; init; }
+
+    /// <summary>Whether that stream is a gRPC call.</summary>
+    public bool IsGrpc { get; init; }
+
     /// <summary>The listener's scope, for requests that bring none; null for none.</summary>
     public Scope? Scope { get; init; }
 

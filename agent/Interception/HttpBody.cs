@@ -58,8 +58,10 @@ internal sealed class HttpBody(InputWatch input, Deadlines? time = null, bool is
     }
 
     /// <summary>Begins the body of the next message.</summary>
-    public void Begin(BodyFraming framing, long length)
+    /// <param name="isOfGrpc">Whether it is the response to a gRPC call, whose trailers are metadata.</param>
+    public void Begin(BodyFraming framing, long length, bool isOfGrpc = false)
     {
+        _chunks.IsOfGrpc = isOfGrpc;
         _framing = framing;
         _left = length;
         _touched = false;

@@ -16,6 +16,8 @@ public sealed class InterceptionCounters
     private long _active;
     private long _stalled;
     private long _headsLate;
+    private long _http2Malformed;
+    private long _http2Floods;
     private long _bytesIn;
     private long _bytesOut;
 
@@ -39,6 +41,12 @@ public sealed class InterceptionCounters
 
     /// <summary>Connections ended with 408, since the head of a request did not arrive in time.</summary>
     public long HeadsLate => Interlocked.Read(ref _headsLate);
+
+    /// <summary>Streams and connections of HTTP/2 that were ended for breaking the protocol.</summary>
+    public long Http2Malformed => Interlocked.Read(ref _http2Malformed);
+
+    /// <summary>Connections of HTTP/2 that were ended for a flood.</summary>
+    public long Http2Floods => Interlocked.Read(ref _http2Floods);
 
     /// <summary>Bytes of request bodies.</summary>
     public long BytesIn => Interlocked.Read(ref _bytesIn);
@@ -91,16 +99,19 @@ public sealed class InterceptionCounters
 
     internal void HeadLate() => Interlocked.Increment(ref _headsLate);
 
+    internal void Http2Refused(bool isFlood) => Interlocked.Increment(ref isFlood ? ref _http2Floods : ref _http2Malformed);
+
     internal long RequestBegun(HttpMethod method, bool isSecure)
     {
         Interlocked.Increment(ref _begun[2 * (int)method + (isSecure ? 1 : 0)]);
         return Interlocked.Increment(ref _active);
     }
 
-    internal void RequestEnded(HttpMethod method, bool isSecure, int status, bool isCut, TimeSpan duration)
+    internal void RequestEnded(HttpMethod method, bool isSecure, int status, bool isCut, TimeSpan duration, GrpcCode? code = null)
     {
         Interlocked.Decrement(ref _active);
-        Durations.Add(method, isSecure, status, duration);
+        status = code is { } known ? Grpc.StatusOf(known) : status;
+        Durations.Add(method, isSecure, status, duration, code);
         if (isCut) Interlocked.Increment(ref _cut[Math.Clamp(status / 100, 0, 5)]);
     }
 

@@ -22,10 +22,13 @@ public sealed record ListenerOptions(IPEndPoint Address, string Service)
     /// <summary>TLS towards clients, asked for at every handshake so that certificates can be replaced; null for plain.</summary>
     public Func<SslServerAuthenticationOptions>? Tls { get; init; }
 
+    /// <summary>Whether clients may speak HTTP/2.</summary>
+    public bool TakesHttp2 { get; init; } = true;
+
     /// <summary>Gives the proxies that are believed what they say of clients.</summary>
     public Func<TrustedProxies> Proxies { get; init; } = static () => TrustedProxies.Loopback;
 
-    /// <summary>Most connections, those that still shake hands included.</summary>
+    /// <summary>Most connections, with those that still shake hands and the streams of HTTP/2.</summary>
     public int ConnectionsMax { get; init; } = ListenerConnectionsMax;
 
     /// <summary>Tells where an accepted connection was meant to go that was redirected here; null for one that was not.</summary>
@@ -45,7 +48,7 @@ public sealed record ListenerService(string Name, ServerContext Context);
 /// An absent address is bound with <c>IP_FREEBIND</c>, so a port that is in use still fails the start. A listener to which rules send
 /// several services' connections serves each as the service that it was meant to reach.
 /// </remarks>
-public sealed class Listener : IAsyncDisposable
+public sealed class Listener : IAsyncDisposable, IStreamSlots
 {
     /// <summary>How long a TLS handshake of a client may take.</summary>
     internal const int HandshakeTimeMaxMs = 10_000;
@@ -124,6 +127,15 @@ public sealed class Listener : IAsyncDisposable
         return open >= _options.ConnectionsMax;
     }
 
+    bool IStreamSlots.TryTake()
+    {
+        if (IsFull()) return false;
+        Interlocked.Increment(ref _open);
+        return true;
+    }
+
+    void IStreamSlots.GiveBack() => Interlocked.Decrement(ref _open);
+
     private void Refuse(Socket socket)
     {
         _context.Counters.ConnectionRefused();
@@ -164,8 +176,16 @@ public sealed class Listener : IAsyncDisposable
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(HandshakeTimeMaxMs), _context.Time);
         try
         {
+            if (await IsPlainAsync(socket, limit.Token))
+            {
+                service.Context.Counters.HandshakeFailed();
+                var refusing = service with { Context = service.Context with { Handler = new TlsRequired() } };
+                Run(refusing, new BufferedChannel(socket), "http", meant);
+                return;
+            }
+
             var transport = await TlsTransport.ServeAsync(socket, tls, limit.Token);
-            Run(service, new BufferedChannel(transport), "https", meant);
+            Run(service, new BufferedChannel(transport), "https", meant, transport.IsHttp2);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException or InvalidOperationException)
         {
@@ -176,7 +196,19 @@ public sealed class Listener : IAsyncDisposable
         }
     }
 
-    private void Run(ListenerService service, BufferedChannel channel, string scheme, IPEndPoint? meant)
+    // A method begins with a letter, as HTTP/2's preface does, and a record of TLS never does.
+    private static async ValueTask<bool> IsPlainAsync(ReactorSocket socket, CancellationToken cancellation)
+    {
+        await using var abort = cancellation.UnsafeRegister(static socket => ((ReactorSocket)socket!).Abort(), socket);
+        return await socket.PeekAsync() is >= 'A' and <= 'Z';
+    }
+
+    private sealed class TlsRequired : IExchangeHandler
+    {
+        public ValueTask HandleAsync(Exchange exchange) => exchange.RespondAsync(Problems.PlainAtTlsPort());
+    }
+
+    private void Run(ListenerService service, BufferedChannel channel, string scheme, IPEndPoint? meant, bool isHttp2 = false)
     {
         var client = channel.RemoteEndPoint as IPEndPoint;
         var address = client?.Address is { IsIPv4MappedToIPv6: true } mapped ? mapped.MapToIPv4() : client?.Address;
@@ -192,7 +224,11 @@ public sealed class Listener : IAsyncDisposable
             CertificateUser = channel.PeerUser,
             Proxies = address is not null && proxies.Contains(address) ? proxies : null,
         };
-        var connection = new ServerConnection(channel, origin, service.Context);
+        var connection = new ServerConnection(channel, origin, service.Context)
+        {
+            Streams = _options.TakesHttp2 ? this : null,
+            SpeaksHttp2 = isHttp2,
+        };
 
         // Known before it runs, and forgotten when it has ended, which may be at once.
         _connections[connection] = Task.CompletedTask;

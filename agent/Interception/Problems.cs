@@ -43,6 +43,26 @@ internal static class Problems
         RetryAfter = 1,
     };
 
+    public static Problem PlainAtTlsPort() => new()
+    {
+        Kind = "tls-required",
+        Title = "The request came without TLS",
+        Status = 400,
+        Detail = "this port takes only TLS (CHEOPS_TLS_CERT). Use https://, or turn TLS on in the client",
+        Stage = Stage.Connect,
+        RetrySafe = true,
+    };
+
+    public static Problem DeadlinePassed() => new()
+    {
+        Kind = "deadline-exceeded",
+        Title = "The gRPC call's deadline has passed",
+        Status = 504,
+        Detail = "the call did not end within the time that its client gave it",
+        Stage = Stage.Respond,
+        RetrySafe = false,
+    };
+
     public static Problem Unexpected() => new()
     {
         Kind = "internal",
@@ -93,6 +113,28 @@ internal static class Problems
         Detail = $"no byte passed either way for {Bounds.TunnelIdleTimeMaxMs / 60_000} min",
         Stage = Stage.Respond,
         RetrySafe = false,
+    };
+
+    public static Problem CallIdle() => TunnelIdle() with
+    {
+        Title = "The gRPC call was idle",
+        Detail = $"a call without a deadline waited for its client for {Bounds.TunnelIdleTimeMaxMs / 60_000} min",
+    };
+
+    public static Problem Http2Refused(string reason) => new()
+    {
+        Kind = "bad-request",
+        Title = "The request is not valid HTTP",
+        Status = 400,
+        Detail = $"HTTP/2: {reason}",
+        Stage = Stage.Parse,
+        RetrySafe = true,
+    };
+
+    public static Problem TooManyStreams() => TooBusy() with
+    {
+        Detail = $"a client has {Proto.Http2.Http2Session.StreamCountMax} streams open on one connection, so its next requests wait. "
+            + "Let it use several connections",
     };
 
     public static Problem Cut(string detail) => new()

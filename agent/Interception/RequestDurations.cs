@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
+using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Interception;
 
 /// <summary>
-/// How long requests took, by what OpenTelemetry tells requests apart by: method, scheme and status. Counting allocates with the first of
-/// each only.
+/// How long requests took, by what OpenTelemetry tells requests apart by: method, scheme, status and gRPC's code. Counting allocates
+/// with the first of each only.
 /// </summary>
 public sealed class RequestDurations
 {
@@ -22,8 +23,8 @@ public sealed class RequestDurations
 
     private static readonly int KindCount = 2 * Enum.GetValues<HttpMethod>().Length;
 
-    // For each method and scheme that came the statuses, 0 first.
-    private readonly DurationSeries?[]?[] _kinds = new DurationSeries?[]?[KindCount];
+    // For each method and scheme that came the statuses, 0 first. Then for each scheme the codes of gRPC.
+    private readonly DurationSeries?[]?[] _kinds = new DurationSeries?[]?[KindCount + 2];
     private int _count;
 
     /// <summary>All series, in the order of method, scheme and status.</summary>
@@ -35,12 +36,28 @@ public sealed class RequestDurations
     /// <param name="isSecure">Whether it came by https.</param>
     /// <param name="status">The status that it was answered with; 0 for none.</param>
     /// <param name="duration">How long it took.</param>
-    public void Add(HttpMethod method, bool isSecure, int status, TimeSpan duration)
+    /// <param name="code">The code of a gRPC call, which then gives the status; null for none.</param>
+    public void Add(HttpMethod method, bool isSecure, int status, TimeSpan duration, GrpcCode? code = null)
     {
+        if (code is { } known)
+        {
+            SeriesOf(known, isSecure).Add(duration);
+            return;
+        }
+
         ref var kind = ref _kinds[2 * (int)method + (isSecure ? 1 : 0)];
         var statuses = kind ?? Interlocked.CompareExchange(ref kind, new DurationSeries[StatusMax - StatusMin + 2], null) ?? kind!;
         var series = statuses[PlaceOf(status)] ?? Begin(statuses, method, isSecure, status);
         series.Add(duration);
+    }
+
+    private DurationSeries SeriesOf(GrpcCode code, bool isSecure)
+    {
+        ref var kind = ref _kinds[KindCount + (isSecure ? 1 : 0)];
+        var codes = kind ?? Interlocked.CompareExchange(ref kind, new DurationSeries[(int)GrpcCode.Unauthenticated + 1], null) ?? kind!;
+        ref var series = ref codes[(int)code];
+        return series ?? Interlocked.CompareExchange(ref series, new(HttpMethod.Post, isSecure, Grpc.StatusOf(code)) { Code = code }, null)
+            ?? series!;
     }
 
     private static int PlaceOf(int status) => status is >= StatusMin and <= StatusMax ? status - StatusMin + 1 : 0;
@@ -75,6 +92,9 @@ public sealed class DurationSeries(HttpMethod method, bool isSecure, int status)
 
     /// <summary>The status; 0 for no answer.</summary>
     public int Status => status;
+
+    /// <summary>The code of gRPC calls; null for other requests, and for calls that have none yet.</summary>
+    public GrpcCode? Code { get; init; }
 
     /// <summary>Sum of all durations in seconds.</summary>
     public double Sum => Interlocked.Read(ref _ticks) / (double)TimeSpan.TicksPerSecond;

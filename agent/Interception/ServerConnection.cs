@@ -54,8 +54,8 @@ public interface IRequestLog
 }
 
 /// <summary>
-/// The agent's side of one client's connection, or of one stream from another site's agent: reads a request, has it
-/// carried out, and goes on to the next.
+/// The agent's side of one client's connection, or of one stream of HTTP/2 or from another site's agent: reads a request, has it
+/// carried out, and goes on to the next. A connection that begins as HTTP/2 is handed to a <see cref="Http2Server"/>.
 /// </summary>
 public sealed class ServerConnection
 {
@@ -64,6 +64,9 @@ public sealed class ServerConnection
 
     /// <summary>Most bytes that are read and dropped after a connection's last answer.</summary>
     private const long LingerSizeMax = 64L * 1024 * 1024;
+
+    /// <summary>How long the same is done on a stream of HTTP/2, whose client can then be told to stop.</summary>
+    private const int StreamLingerTimeMaxMs = 500;
 
     private readonly Channel _channel;
     private readonly ServerContext _context;
@@ -76,6 +79,7 @@ public sealed class ServerConnection
     private bool _serving;
     private long _active;
     private long _readBefore;
+    private volatile Http2Server? _http2;
 
     /// <summary>Takes over <paramref name="channel"/>.</summary>
     public ServerConnection(Channel channel, ExchangeOrigin origin, ServerContext context)
@@ -92,6 +96,12 @@ public sealed class ServerConnection
         init => _exchange.Trace = value;
     }
 
+    /// <summary>Where the streams are counted if the client speaks HTTP/2; null where it may not.</summary>
+    internal IStreamSlots? Streams { private get; init; }
+
+    /// <summary>Whether ALPN has chosen HTTP/2.</summary>
+    internal bool SpeaksHttp2 { private get; init; }
+
     /// <summary>Whether it waits for a request of which nothing has come.</summary>
     internal bool IsIdle => _exchange.IsIdle;
 
@@ -104,23 +114,27 @@ public sealed class ServerConnection
     /// <summary>Ends the connection when it next waits for a request; at once if it does.</summary>
     public void Drain()
     {
-        if (IsIdle && !BringsRequest) _exchange.EndIdle();
+        if (_http2 is { } http2) http2.Drain();
+        else if (IsIdle && !BringsRequest) _exchange.EndIdle();
     }
 
-    // A stream from another site's agent was opened for a request, which is under way even when nothing of it has come.
-    private bool BringsRequest => _exchange.Origin.Link is not null && !_served;
+    // A stream was opened for a request, which is under way even when nothing of it has come.
+    private bool BringsRequest => (_exchange.Origin.Link is not null || IsStream) && !_served;
+
+    private bool IsStream => _exchange.Origin.IsHttp2;
 
     /// <summary>Resets the connection, whatever it does.</summary>
     public void Abort()
     {
-        if (_serving) _exchange.Fail(Problems.AgentEnds());
+        if (_http2 is { } http2) http2.Abort();
+        else if (_serving) _exchange.Fail(Problems.AgentEnds());
         else _exchange.AbortClient();
     }
 
     /// <summary>Serves until the connection ends; never throws.</summary>
     public async Task RunAsync()
     {
-        _context.Counters.ConnectionOpened();
+        if (!IsStream) _context.Counters.ConnectionOpened();
         try
         {
             // One state machine for the connection's life: what waits in a loop of its own would be one more for each request.
@@ -136,8 +150,11 @@ public sealed class ServerConnection
                     step = TakeHead(await _exchange.Input.ReadAsync());
                 }
                 while (step == HeadStep.More);
-                if (step == HeadStep.Refused) await RefuseAsync();
-                if (step != HeadStep.Taken) break;
+                if (step != HeadStep.Taken)
+                {
+                    await (step == HeadStep.Http2 ? ServeHttp2Async() : RefuseOrEndAsync(step));
+                    return;
+                }
 
                 var started = Begin();
                 try
@@ -157,12 +174,8 @@ public sealed class ServerConnection
 
                 Ended(started);
                 if (!IsFinished) await FinishAsync();
-                var ends = _exchange.CloseAfter || _exchange.RequestBody.IsRefused;
-                _exchange.RequestBody.End();
-                _exchange.Request.Reset();
-                _exchange.Disarm();
-                if (ends) break;
-                if (_channel.TryConclude()) return;
+                if (!EndExchange()) break;
+                if (_channel.TryConclude() || IsStream) return;
             }
 
             await LingerAsync();
@@ -189,21 +202,57 @@ public sealed class ServerConnection
 
             await _channel.DisposeAsync();
             _exchange.End();
-            _context.Counters.ConnectionClosed();
+            if (!IsStream) _context.Counters.ConnectionClosed();
         }
+    }
+
+    // False when the connection is to be closed.
+    private bool EndExchange()
+    {
+        var ends = _exchange.CloseAfter || _exchange.RequestBody.IsRefused;
+        _exchange.RequestBody.End();
+        _exchange.Request.Reset();
+        _exchange.Disarm();
+        return !ends || (IsStream && _exchange.RequestBody.IsComplete);
+    }
+
+    private async ValueTask ServeHttp2Async()
+    {
+        _exchange.Disarm();
+        _http2 = new Http2Server(_channel, _exchange.Origin, _context, Streams!, _exchange.TellOfConnection);
+
+        // A drain that came meanwhile had found nothing that it could end.
+        if (_context.IsDraining()) _http2.Drain();
+        await _http2.RunAsync();
+    }
+
+    private async ValueTask RefuseOrEndAsync(HeadStep step)
+    {
+        if (step == HeadStep.Refused) await RefuseAsync();
+        await LingerAsync();
     }
 
     private enum HeadStep
     {
         More,
         Taken,
+        Http2,
         Refused,
         End,
     }
 
+    // As much of HTTP/2's preface as looks like a head.
+    private static ReadOnlySpan<byte> Http2Line => "PRI * HTTP/2.0\r\n\r\n"u8;
+
     private HeadStep TakeHead(System.IO.Pipelines.ReadResult read)
     {
         if (read.Buffer.IsEmpty) return HeadStep.End;
+        if (!_served && Streams is not null && (SpeaksHttp2 || read.Buffer.FirstSpan.StartsWith(Http2Line)))
+        {
+            _exchange.Input.AdvanceTo(read.Buffer.Start);
+            return _exchange.TryTake() ? HeadStep.Http2 : HeadStep.End;
+        }
+
         switch (_parser.Parse(read.Buffer, _exchange.Request, out var consumed, out _refusal))
         {
             case ParseStatus.Done:
@@ -268,7 +317,8 @@ public sealed class ServerConnection
         _context.Counters.Received(_exchange.RequestBody.TotalRead - _readBefore);
         _context.Counters.Sent(_exchange.BytesSent);
         var status = _exchange.ClientGone && !_exchange.AnswerStarted ? 0 : _exchange.Status;
-        _context.Counters.RequestEnded(_exchange.Request.Method, _isSecure, status, _exchange.IsCut, _context.Time.GetElapsedTime(started));
+        _context.Counters.RequestEnded(
+            _exchange.Request.Method, _isSecure, status, _exchange.IsCut, _context.Time.GetElapsedTime(started), _exchange.Grpc?.Code);
         if (_exchange.Failure is not null) _context.Log.Failed(_exchange);
         _context.Spans?.End(_exchange);
     }
@@ -279,7 +329,8 @@ public sealed class ServerConnection
     private async ValueTask FinishAsync()
     {
         if (_exchange.ClientGone) throw new IOException("the client has disconnected");
-        _exchange.Arm(Exchange.Phase.Linger, LingerTimeMaxMs);
+        if (IsStream) _exchange.Arm(Exchange.Phase.Unwanted, StreamLingerTimeMaxMs);
+        else _exchange.Arm(Exchange.Phase.Linger, LingerTimeMaxMs);
         if (_exchange.Pump is { IsCompleted: false } pump) await pump;
         try
         {
@@ -295,6 +346,12 @@ public sealed class ServerConnection
     private async ValueTask LingerAsync()
     {
         if (_exchange.ClientGone) return;
+        if (IsStream && _served)
+        {
+            await DropInputAsync(Exchange.Phase.Unwanted, StreamLingerTimeMaxMs);
+            return;
+        }
+
         if (_exchange.TryTake())
         {
             await _channel.CompleteOutputAsync();
@@ -305,8 +362,13 @@ public sealed class ServerConnection
             await _exchange.EndedAsync();
         }
 
-        _exchange.Arm(Exchange.Phase.Linger, Bounds.LingerStallTimeMaxMs);
-        for (long dropped = 0; dropped < LingerSizeMax;)
+        await DropInputAsync(Exchange.Phase.Linger, Bounds.LingerStallTimeMaxMs);
+    }
+
+    private async ValueTask DropInputAsync(Exchange.Phase phase, int timeMaxMs)
+    {
+        _exchange.Arm(phase, timeMaxMs);
+        for (long dropped = 0; dropped < LingerSizeMax && !(IsStream && _channel.TryConclude());)
         {
             var read = await _exchange.Input.ReadAsync();
             dropped += read.Buffer.Length;

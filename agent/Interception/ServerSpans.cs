@@ -27,18 +27,25 @@ internal sealed class ServerSpans(Tracer tracer, ProfileSet profiles)
 
         span.Set("url.path", Encoding.ASCII.GetString(exchange.Path))
             .Set("url.scheme", origin.Scheme)
-            .Set("network.protocol.version", request.MinorVersion == 0 ? "1.0" : "1.1")
+            .Set("network.protocol.version", origin.IsHttp2 ? "2" : request.MinorVersion == 0 ? "1.0" : "1.1")
             .Set("client.address", origin.ClientAddress)
             .Set("user_agent.original", request.TryGet("User-Agent"u8, out var line) ? Encoding.Latin1.GetString(request.Value(line)) : "")
             .Set(HttpSpans.Service, origin.Service)
             .Set(HttpSpans.Scope, origin.Link?.Opening.Workflow?.Scope ?? span.Scope)
             .Set(HttpSpans.Peer, origin.Link?.FromSite ?? "");
+        SetOutcome(span, exchange);
+        span.Finish();
+    }
 
-        // A problem's detail may quote the request or the service, and its title does not.
+    // A problem's detail may quote the request or the service, and its title does not.
+    private static void SetOutcome(TraceSpan span, Exchange exchange)
+    {
         if (exchange.Failure is { } problem && (problem.Status >= 500 || exchange.IsCut)) span.Fail(problem.Kind, problem.Title);
         else if (exchange.Failure is { } refusal) span.Set("cheops.error", refusal.Kind);
-        if (exchange.AnswerStarted) span.SetStatus(exchange.Status);
+        if (exchange.Grpc is { } call)
+            HttpSpans.SetCall(span, exchange.Path, call.Code, isServed: exchange is { Failure: null, AnswerStarted: true });
+        if (exchange.Grpc?.Code is { } code) span.SetStatus(Grpc.StatusOf(code));
+        else if (exchange.AnswerStarted) span.SetStatus(exchange.Status);
         else if (span.Error is null) span.Fail("client-gone");
-        span.Finish();
     }
 }

@@ -94,6 +94,9 @@ public enum PeerFeature
 
     /// <summary>Applies a fleet's overrides, keeps to its settings, and completes its deletion.</summary>
     Overrides,
+
+    /// <summary>Passes gRPC calls to its services by HTTP/2.</summary>
+    Grpc,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -123,6 +126,7 @@ public static class PeerFeatures
         PeerFeature.Fleets or PeerFeature.SyncTrees => Proto.Operations.GroupEntry.Sealing,
         PeerFeature.Digests or PeerFeature.Thefts => Proto.Operations.GroupEntry.Digests,
         PeerFeature.GivingUp or PeerFeature.Overrides => Proto.Operations.GroupEntry.Doubts,
+        PeerFeature.Grpc => 14,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

@@ -18,13 +18,18 @@ namespace Cheops.Agent.Otherwise;
 internal sealed class FirstThatWorks(
     string site, SiteClient siteClient, IBodyStore bodies, RequestPlanner planner, Func<Collaborations> collaborations) : ICollaboration
 {
+    /// <summary>Most bytes of a gRPC call that are kept for the next site. A client's stream may never end.</summary>
+    internal const int KeptCallSizeMax = 16 * 1024 * 1024;
+
     private readonly AcceptedChanges _accepted = new(site, siteClient);
 
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
         var exchange = request.Exchange;
-        await using var body = exchange.Request.Framing == BodyFraming.None ? null : new ReplayableBody(exchange.Body, bodies);
+        await using var body = exchange.Request.Framing == BodyFraming.None
+            ? null
+            : new ReplayableBody(exchange.Body, bodies, request.IsGrpc ? KeptCallSizeMax : long.MaxValue);
         request = request with { Kept = body };
         Conclusion? conclusion = null;
         string? unreached = null;
@@ -42,13 +47,14 @@ internal sealed class FirstThatWorks(
                 var call = attempts.Add(await TryAsync(request, attempts));
                 if (call is { HasAnswer: false, Problem: null } || exchange.ClientGone) return;
                 if (mayDefer && call.Outcome.Kind == AttemptKind.Answered)
-                    errors.Note(service, ((SitePlan)attempts.Next).Site, exchange.Target, call.Outcome.Status);
+                    errors.Note(service, ((SitePlan)attempts.Next).Site, exchange.Target, call.Health.Status);
                 if (isChange && call.Outcome is { Kind: AttemptKind.Answered, Status: 202 })
                     unreached = await _accepted.WarningAsync(request, attempts.Next, attempts.Later);
                 conclusion = attempts.Judge(body?.NotKept);
             }
         }
 
+        body?.StopKeeping();
         if (unreached is not null) exchange.ResponseEdits.Added.Add("Warning"u8, unreached);
         await RespondAsync(exchange, conclusion.Value, attempts.Trail);
     }

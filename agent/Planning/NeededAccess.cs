@@ -19,7 +19,8 @@ internal static class NeededAccess
     /// <summary>What in its head makes a request more than a read, for a person; empty when its method does. Null for nothing.</summary>
     public static string? WhyNoRead(RequestHead head)
     {
-        if (head.Method != HttpMethod.Get && !ReadMethods.Contains(Encoding.ASCII.GetString(head.MethodBytes))) return "";
+        if (head is { Method: not HttpMethod.Get, IsGrpcRead: false } && !ReadMethods.Contains(Encoding.ASCII.GetString(head.MethodBytes)))
+            return "";
         if (head.IsUpgrade) return "an upgrade";
         return head.TryGet("x-http-method-override"u8, out _) || head.TryGet("x-http-method"u8, out _)
             || head.TryGet("x-method-override"u8, out _)

@@ -101,6 +101,9 @@ public sealed record ServiceProfile
     /// <summary>The reads that change something. A site that may only read is refused them.</summary>
     public UnsafeReads UnsafeReads { get; init; } = UnsafeReads.None;
 
+    /// <summary>What is known of its gRPC methods.</summary>
+    public GrpcProfile Grpc { get; init; } = GrpcProfile.None;
+
     /// <summary>Its kinds of resource, by name.</summary>
     public FrozenDictionary<string, ResourceProfile> Resources { get; init; } = FrozenDictionary<string, ResourceProfile>.Empty;
 

@@ -164,6 +164,7 @@ public sealed class ProfileReader
                 ? document.Each("confidential", SitePath.Parse, "a path such as /v1/notes/{id}, or /v1/notes/* with all below it")
                 : defaults.Confidential,
             UnsafeReads = UnsafeReads.Read(document) ?? defaults.UnsafeReads,
+            Grpc = GrpcProfile.Read(document) ?? defaults.Grpc,
         };
         var whoami = WhoamiProfile.Read(document);
         if (service.Identity != IdentityRule.FrontProxy) return service with { Whoami = whoami ?? defaults.Whoami };

@@ -67,7 +67,9 @@ internal sealed class Collaborations
 
     /// <summary>Carries a request out as its plan says.</summary>
     public ValueTask RunAsync(in PlannedRequest request, Plan plan) =>
-        Guard?.MayApply(request, plan) == true ? RunGuardedAsync(request, plan) : For(request, plan).RunAsync(request, plan);
+        request.IsGrpc ? (plan is FirstPlan ? First : OneSite).RunAsync(request, plan)
+        : Guard?.MayApply(request, plan) == true ? RunGuardedAsync(request, plan)
+        : For(request, plan).RunAsync(request, plan);
 
     private async ValueTask RunGuardedAsync(PlannedRequest request, Plan plan)
     {

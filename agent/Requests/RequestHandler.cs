@@ -78,10 +78,30 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
             return exchange.RespondAsync(RequestProblems.IdentityUnknown($"{reason}. Use a client certificate with other names"));
         var found = steps.Scopes.Find(exchange, profile);
         if (found.Problem is { } problem) return exchange.RespondAsync(problem);
+        if (exchange.Grpc is not null) return HandleCallAsync(exchange, profile, found);
         if (found.Prefix is { } prefix) exchange.Links = new ResponseLinks(exchange, profile, prefix);
         return found is { Scope: not null, Workflow: null } && steps.Observer is { IsActive: true }
             ? ObserveAsync(exchange, profile, found)
             : BeginAsync(exchange, profile, found);
+    }
+
+    // 3. A method names no resource, so no replicant and no default scope has a say.
+    private ValueTask HandleCallAsync(Exchange exchange, ServiceProfile profile, in FoundScope found)
+    {
+        GrpcPlans.Classify(exchange, profile);
+        var request = new PlannedRequest
+        {
+            Exchange = exchange,
+            Service = exchange.Origin.Service,
+            Profile = profile,
+            Prefix = found.Prefix,
+            User = UserFinder.OfCertificate(exchange, profile),
+        };
+        var (plan, _, problem) = steps.Planner.PlanCall(exchange, found);
+        return plan is null ? exchange.RespondAsync(found.IsOfListener ? RequestProblems.OfListener(problem!, exchange.Origin) : problem!)
+            : found.Scope is not null ? CarryOutInWorkflowAsync(request, found, plan)
+            : plan is SitePlan { IsLocal: true } ? steps.Collaborations.RunAsync(request, plan)
+            : CarryOutForUserAsync(request, plan);
     }
 
     private ValueTask ObserveAsync(Exchange exchange, ServiceProfile profile, FoundScope found) =>

@@ -46,7 +46,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
 
     /// <summary>Whether a request's method only reads.</summary>
     public static bool IsRead(RequestHead head) =>
-        head.Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Options or HttpMethod.Trace || IsQuery(head);
+        head.Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Options or HttpMethod.Trace || head.IsGrpcRead || IsQuery(head);
 
     /// <summary>Whether a request's method reads what its body selects, as those of WebDAV do.</summary>
     public static bool IsQuery(RequestHead head) => head.MethodBytes is var method
@@ -88,6 +88,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
                 EnsuresContainer = found.Scope is not null && EnsuresContainer(exchange, profile),
             },
             found.IsInPath);
+        planned = GrpcPlans.Fit(planned, exchange);
         if (planned.Plan is FleetPlan)
         {
             counters.Planned(PlanCounters.FateOf(planned.Plan));
@@ -132,6 +133,21 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         }
 
         counters.Planned(PlanCounters.FateOf(planned.Plan!));
+        return planned;
+    }
+
+    /// <summary>Plans a gRPC call of a client, or of a service that acts for one.</summary>
+    public Planned PlanCall(Exchange exchange, in FoundScope found)
+    {
+        var request = new PlanRequest
+        {
+            Service = exchange.Origin.Service,
+            Scope = found.Scope,
+            Origin = found.Workflow is null ? RequestOrigin.Client : RequestOrigin.Workflow,
+            IsRead = exchange.Request.IsGrpcRead,
+        };
+        var planned = GrpcPlans.Fit(Plan(request, found.IsInPath), exchange);
+        counters.Planned(planned.Plan is null ? PlanFate.Refused : PlanCounters.FateOf(planned.Plan));
         return planned;
     }
 

@@ -72,6 +72,17 @@ internal static class RequestProblems
         RetrySafe = true,
     };
 
+    public static Problem GrpcAtSeveral(Plan plan) => new()
+    {
+        Kind = "grpc-not-replicated",
+        Title = "A gRPC call runs at one site",
+        Status = 422,
+        Detail = $"the scope comes to '{plan}', but the agent cannot replicate, divide or join gRPC calls. Nothing was executed. "
+            + "Name one site, or several with ';', 'around' or 'fastest'. To replicate, use the service's REST API",
+        Stage = Stage.Plan,
+        RetrySafe = true,
+    };
+
     public static Problem NotBuilt(Plan plan, string operators) => new()
     {
         Kind = "not-implemented",

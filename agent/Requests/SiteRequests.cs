@@ -52,6 +52,7 @@ internal sealed class SiteRequests(
     {
         var opening = link.Opening;
         var profile = profiles.For(opening.Service);
+        GrpcPlans.Classify(exchange, profile);
 
         // This site's profile may know of credentials that the other's does not.
         if (opening.Compressed && profile.MayHoldCredentials(exchange.Target)) CompressedTransport.KeepPlain(link.Channel);
@@ -67,11 +68,7 @@ internal sealed class SiteRequests(
         exchange.Workflow = workflow;
         try
         {
-            if (replicants.Hold is { IsOver: false } hold) await hold.PassAsync(exchange);
-            replicants.LeftOut?.AddTo(exchange);
-            if (!await AboutFinder.FindAsync(exchange, profile)) return;
-            await AwaitCreatedAsync(exchange, opening.Service);
-            if (!await replicants.IsKnownAsync(exchange, opening.Service)) return;
+            if (exchange.Grpc is null && !await FindResourceAsync(exchange, opening.Service, profile)) return;
             var request = new PlannedRequest
             {
                 Exchange = exchange,
@@ -87,20 +84,35 @@ internal sealed class SiteRequests(
             };
 
             // 3, 4.
-            if (opening.Replicate || await ChangesFleetAsync(exchange, opening.Service, profile))
-            {
-                await ReplicateAsync(request);
-                return;
-            }
-
-            if (await TellReplicasAsync(exchange, opening.Service, profile)) request = request with { IsStrong = true };
-            if (collaborations.Deletions is { } deletions && IsPartOfDeletion(request)) await deletions.RunAsync(request, _here);
-            else await collaborations.RunAsync(request, _here);
+            await (request.IsGrpc ? collaborations.RunAsync(request with { IsStrong = false }, _here) : CarryOutAsync(request, opening));
         }
         finally
         {
             if (workflow is not null) workflows.Finish(workflow);
         }
+    }
+
+    // False when the request has ended.
+    private async ValueTask<bool> FindResourceAsync(Exchange exchange, string service, ServiceProfile profile)
+    {
+        if (replicants.Hold is { IsOver: false } hold) await hold.PassAsync(exchange);
+        replicants.LeftOut?.AddTo(exchange);
+        if (!await AboutFinder.FindAsync(exchange, profile)) return false;
+        await AwaitCreatedAsync(exchange, service);
+        return await replicants.IsKnownAsync(exchange, service);
+    }
+
+    private async ValueTask CarryOutAsync(PlannedRequest request, StreamOpening opening)
+    {
+        if (opening.Replicate || await ChangesFleetAsync(request.Exchange, opening.Service, request.Profile))
+        {
+            await ReplicateAsync(request);
+            return;
+        }
+
+        if (await TellReplicasAsync(request.Exchange, opening.Service, request.Profile)) request = request with { IsStrong = true };
+        if (collaborations.Deletions is { } deletions && IsPartOfDeletion(request)) await deletions.RunAsync(request, _here);
+        else await collaborations.RunAsync(request, _here);
     }
 
     private Task AwaitCreatedAsync(Exchange exchange, string service) =>
@@ -191,7 +203,7 @@ internal sealed class SiteRequests(
     {
         await Scheduling.Yield();
         var exchange = request.Exchange;
-        var planned = Plan(request);
+        var planned = GrpcPlans.Fit(Plan(request), exchange);
         var (plan, replicant, _) = planned;
         var isStrong = request.IsStrong || replicant?.Operator == ReplicationOperator.Strong;
         request = request with { Chosen = planned.Chosen, IsStrong = isStrong, ReadsAggregates = request.Workflow is not null };

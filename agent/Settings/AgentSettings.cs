@@ -154,7 +154,11 @@ public sealed record UpstreamAddress(bool Tls, string Host, int Port)
 /// <param name="CertificateFile">Certificate chain in PEM (<c>CHEOPS_TLS_CERT</c>).</param>
 /// <param name="KeyFile">Its private key in PEM (<c>CHEOPS_TLS_KEY</c>).</param>
 /// <param name="ClientCaFile">Whose client certificates are believed (<c>CHEOPS_TLS_CLIENT_CA</c>); null: none are asked for.</param>
-public sealed record ListenerTlsSettings(string CertificateFile, string KeyFile, string? ClientCaFile);
+public sealed record ListenerTlsSettings(string CertificateFile, string KeyFile, string? ClientCaFile)
+{
+    /// <summary>Whether ALPN chooses HTTP/2 for a client that offers HTTP/1.1 too (<c>CHEOPS_PREFER_HTTP2</c>).</summary>
+    public bool PrefersHttp2 { get; init; }
+}
 
 /// <summary>TLS towards a service instance.</summary>
 public sealed record UpstreamTlsSettings

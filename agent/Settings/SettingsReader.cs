@@ -310,9 +310,12 @@ public sealed class SettingsReader
                 Mistake(name, $"{service.Name}'s instance is reached without TLS ({service.Upstream}); use https://, or remove this");
         }
 
+        var prefersHttp2 = ReadPreferHttp2(service.Name);
         service = service with
         {
-            Tls = cert.Value is not null && key.Value is not null ? new ListenerTlsSettings(cert.Value, key.Value, clientCa.Value) : null,
+            Tls = cert.Value is not null && key.Value is not null
+                ? new ListenerTlsSettings(cert.Value, key.Value, clientCa.Value) { PrefersHttp2 = prefersHttp2 }
+                : null,
             TakesPathScopes = ReadPathScopes(service.Name),
             FailOverAfter = ReadFailOverAfter(service.Name),
         };
@@ -350,6 +353,15 @@ public sealed class SettingsReader
         if (WrittenTime.Read(value) is { TotalMilliseconds: > 0 and <= Bounds.ResponseTimeMaxMs } after) return after;
         MistakeOnce(name, $"'{Shown.Of(value)}' is neither off nor a time from 1s to {Bounds.ResponseTimeMaxMs / 60_000}m, such as 2s");
         return null;
+    }
+
+    private bool ReadPreferHttp2(string service)
+    {
+        var (name, value) = ForService(Variables.PreferHttp2, service);
+        if (value is null || value.Equals("off", StringComparison.OrdinalIgnoreCase)) return false;
+        if (!value.Equals("on", StringComparison.OrdinalIgnoreCase))
+            MistakeOnce(name, $"'{Shown.Of(value)}' is neither on nor off; with on, TLS clients that offer both versions get HTTP/2");
+        return true;
     }
 
     private bool ReadPathScopes(string service)

@@ -62,6 +62,12 @@ internal static class SiteDescriptions
             new(Variables.TlsClientCa, Reload, "none", "/etc/cheops/clients-ca.crt",
                 "The CAs whose client certificates the agent accepts."u8,
                 "It requires `CHEOPS_TLS_CERT`. Without this variable, the agent asks no client for a certificate."u8),
+            new(Variables.PreferHttp2, Reload, "`off`", "on",
+                "Whether a TLS client that offers both HTTP/2 and HTTP/1.1 gets HTTP/2."u8,
+                """
+                A client that offers only HTTP/2, as gRPC's do, gets it in any case. With `on`, kubectl, curl and browsers switch too. A
+                request without `Content-Length` then reaches the service in chunks, and header names reach it in lower case.
+                """u8),
             new(Variables.UpstreamCa, Reload, "the system's CAs", "/etc/cheops/instances-ca.crt",
                 "The CAs against which the agent verifies an `https` instance."u8,
                 "The instance must send the intermediate certificates between that CA and its own certificate."u8),

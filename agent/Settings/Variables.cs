@@ -49,6 +49,7 @@ public static class Variables
     internal const string TlsCert = "CHEOPS_TLS_CERT";
     internal const string TlsKey = "CHEOPS_TLS_KEY";
     internal const string TlsClientCa = "CHEOPS_TLS_CLIENT_CA";
+    internal const string PreferHttp2 = "CHEOPS_PREFER_HTTP2";
     internal const string UpstreamCa = "CHEOPS_UPSTREAM_CA";
     internal const string UpstreamCert = "CHEOPS_UPSTREAM_CERT";
     internal const string UpstreamKey = "CHEOPS_UPSTREAM_KEY";
@@ -65,8 +66,8 @@ public static class Variables
     /// <summary>Those that may end in <c>_</c> and a service's name in capitals, and then hold for that service alone.</summary>
     public static ImmutableArray<string> PerService { get; } =
     [
-        TlsCert, TlsKey, TlsClientCa, UpstreamCa, UpstreamCert, UpstreamKey, ServiceCredential, PathScopes, DefaultScopes, ScopedListeners,
-        Allow, ForeignUsers, Users, Admins, Drift, FailOverAfter,
+        TlsCert, TlsKey, TlsClientCa, PreferHttp2, UpstreamCa, UpstreamCert, UpstreamKey, ServiceCredential, PathScopes, DefaultScopes,
+        ScopedListeners, Allow, ForeignUsers, Users, Admins, Drift, FailOverAfter,
     ];
 
     /// <summary>All of them, in the order in which people are told of them.</summary>

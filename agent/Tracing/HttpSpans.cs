@@ -1,4 +1,6 @@
 using System.Text;
+using Cheops.Agent.Profiles;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Tracing;
 
@@ -20,5 +22,20 @@ internal static class HttpSpans
         var isKnown = KnownMethods.Contains(text);
         span.Name = isKnown ? text : "HTTP";
         span.Set("http.request.method", isKnown ? text : "_OTHER").Set("http.request.method_original", isKnown ? "" : text);
+    }
+
+    /// <summary>Describes a gRPC call. It is named after its method only when the service has shown that it has one of that name.</summary>
+    /// <param name="code">Its code; null while it has none.</param>
+    /// <param name="isServed">Whether the response is the service's.</param>
+    public static void SetCall(TraceSpan span, ReadOnlySpan<byte> path, GrpcCode? code, bool isServed)
+    {
+        span.Set("rpc.system", "grpc");
+        if (code is { } known) span.Set("rpc.grpc.status_code", (int)known);
+        if (!GrpcProfile.IsMethod(path)) return;
+        var name = Encoding.ASCII.GetString(path[1..]);
+        var slash = name.IndexOf('/', StringComparison.Ordinal);
+        span.Set("rpc.service", name[..slash]).Set("rpc.method", name[(slash + 1)..]);
+        var mayNotExist = code is GrpcCode.Unimplemented or GrpcCode.Unauthenticated or GrpcCode.PermissionDenied or GrpcCode.Unavailable;
+        if (isServed && !mayNotExist) span.Name = name;
     }
 }

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
 using Cheops.Agent.Support;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Transport;
 
@@ -61,6 +62,10 @@ public sealed class BufferedChannel : Channel
 
     /// <inheritdoc/>
     public override bool TryConclude() => _writer.UnflushedBytes == 0 && _transport.TryConclude();
+
+    internal override void WhenReset(Action action) => _transport.WhenReset(action);
+
+    internal override void EndCall(GrpcCode code, string message) => _transport.EndCall(code, message);
 
     /// <inheritdoc/>
     public override void Abort() => _transport.Abort();

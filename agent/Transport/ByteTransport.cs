@@ -1,5 +1,6 @@
 using System.Net;
 using Cheops.Agent.Support;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Transport;
 
@@ -38,6 +39,16 @@ public abstract class ByteTransport : IDisposable
 
     /// <inheritdoc cref="Channel.TryConclude"/>
     public virtual bool TryConclude() => false;
+
+    /// <inheritdoc cref="Channel.WhenReset"/>
+    internal virtual void WhenReset(Action action)
+    {
+    }
+
+    /// <inheritdoc cref="Channel.EndCall"/>
+    internal virtual void EndCall(GrpcCode code, string message)
+    {
+    }
 
     /// <summary>Resets both directions; a call under way fails. Safe from any thread, more than once.</summary>
     public abstract void Abort();

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net;
 using Cheops.Agent.Support;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Transport;
 
@@ -54,6 +55,16 @@ public abstract class Channel : IDuplexPipe, IAsyncDisposable
     /// </summary>
     /// <returns>False for a channel that has to be ended as usual.</returns>
     public virtual bool TryConclude() => false;
+
+    /// <summary>Has an action called once when the peer resets the stream, even while nobody reads it. Only streams can tell.</summary>
+    internal virtual void WhenReset(Action action)
+    {
+    }
+
+    /// <summary>Gives a client's gRPC call its status before the channel is aborted. Only a stream of HTTP/2 can.</summary>
+    internal virtual void EndCall(GrpcCode code, string message)
+    {
+    }
 
     /// <summary>Tears both directions down at once. The peer sees a reset. Safe from any thread, more than once.</summary>
     public abstract void Abort();

@@ -103,7 +103,9 @@ internal sealed unsafe class Reactor
         while (true)
         {
             var count = Native.EpollWait(_epoll, events, EventsMax, -1);
+            SendBatch.TryOpen();
             for (var i = 0; i < count; i++) Dispatch(events + i * EventSize);
+            SendBatch.Close();
         }
     }
 
@@ -121,7 +123,7 @@ internal sealed unsafe class Reactor
 /// <summary>The system calls that the reactor needs.</summary>
 internal static unsafe partial class Native
 {
-    public const int CloseOnExec = 0x80000, NonBlocking = 0x800, Add = 1, DoNotWait = 0x40, NoSignal = 0x4000;
+    public const int CloseOnExec = 0x80000, NonBlocking = 0x800, Add = 1, Peek = 2, DoNotWait = 0x40, NoSignal = 0x4000;
     public const int SetFlags = 4, SetPipeSize = 1031;
     public const uint SpliceMove = 1, SpliceDoNotWait = 2;
     public const uint In = 1, Out = 4, Error = 8, HangUp = 16, HangUpOfPeer = 0x2000, EdgeTriggered = 0x80000000;

@@ -126,6 +126,13 @@ internal sealed class ReactorSocket : ByteTransport, IValueTaskSource<int>, IVal
             : ReceiveAgain();
     }
 
+    /// <summary>Waits for the next byte, and leaves it unread; -1 when the socket has ended.</summary>
+    public async ValueTask<int> PeekAsync()
+    {
+        await ReceiveAsync(Memory<byte>.Empty);
+        return SocketCalls.Peek(_handle);
+    }
+
     // Something came between the attempt and the wait.
     private ValueTask<int> ReceiveAgain()
     {

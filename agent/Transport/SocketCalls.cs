@@ -42,13 +42,20 @@ internal static class SocketCalls
         fixed (byte* start = buffer) return Pass(socket, start, buffer.Length, sends: false, out code);
     }
 
+    /// <summary>The next byte, which stays unread; -1 when none is there.</summary>
+    public static unsafe int Peek(SafeSocketHandle socket)
+    {
+        byte next = 0;
+        return Pass(socket, &next, 1, sends: false, out _, Native.Peek) == 1 ? next : -1;
+    }
+
     /// <summary>Sends what there is room for; -1 and why when there is none.</summary>
     public static unsafe int Send(SafeSocketHandle socket, ReadOnlySpan<byte> data, out int code)
     {
         fixed (byte* start = data) return Pass(socket, start, data.Length, sends: true, out code);
     }
 
-    private static unsafe int Pass(SafeSocketHandle socket, byte* start, int size, bool sends, out int code)
+    private static unsafe int Pass(SafeSocketHandle socket, byte* start, int size, bool sends, out int code, int flags = 0)
     {
         code = 0;
         var held = false;
@@ -59,7 +66,7 @@ internal static class SocketCalls
             var handle = socket.DangerousGetHandle();
             var count = (int)(sends
                 ? Native.Send(handle, start, size, Native.DoNotWait | Native.NoSignal)
-                : Native.Receive(handle, start, size, Native.DoNotWait));
+                : Native.Receive(handle, start, size, Native.DoNotWait | flags));
             if (count < 0) code = Marshal.GetLastSystemError();
             return count;
         }

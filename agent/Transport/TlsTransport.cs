@@ -28,6 +28,9 @@ internal sealed class TlsTransport : ByteTransport
 
     public override UserIdentity? PeerUser { get; }
 
+    /// <summary>Whether ALPN has chosen HTTP/2.</summary>
+    public bool IsHttp2 => _stream.NegotiatedApplicationProtocol == SslApplicationProtocol.Http2;
+
     /// <summary>Shakes hands with a client.</summary>
     /// <param name="transport">What carries the session; released when the handshake fails.</param>
     /// <param name="options">What the server shows and asks for.</param>

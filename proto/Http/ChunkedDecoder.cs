@@ -1,5 +1,3 @@
-using System.Buffers;
-
 namespace Cheops.Proto.Http;
 
 /// <summary>What one step of <see cref="ChunkedDecoder"/> gave.</summary>
@@ -42,6 +40,11 @@ public struct ChunkedDecoder(bool takesPadding)
     private int _trailerLength;
     private int _trailerLineStart;
     private int _trailerCount;
+
+    /// <summary>Whether the trailers are the metadata of a gRPC response, which may have any name, and be as large as a head.</summary>
+    public bool IsOfGrpc { get; set; }
+
+    private readonly int TrailerSizeMax => IsOfGrpc ? Bounds.HeadSizeMax : Bounds.TrailerSizeMax;
 
     /// <summary>The trailer section, complete lines with their CR LF, without the blank line; once done.</summary>
     public readonly ReadOnlySpan<byte> Trailers => _trailers is null ? default : _trailers.AsSpan(0, _trailerLength);
@@ -88,7 +91,7 @@ public struct ChunkedDecoder(bool takesPadding)
     /// <summary>Forgets everything and gives buffers back.</summary>
     public void Reset()
     {
-        if (_trailers is not null) ArrayPool<byte>.Shared.Return(_trailers);
+        if (_trailers is not null) BufferPool.Return(_trailers);
         this = new ChunkedDecoder(_takesPadding);
     }
 
@@ -192,9 +195,15 @@ public struct ChunkedDecoder(bool takesPadding)
         var taken = lineFeed < 0 ? rest.Length : lineFeed + 1;
 
         // The blank line may arrive in pieces as well; it does not count.
-        const int sizeMax = Bounds.TrailerSizeMax + 2;
-        if (_trailerLength + taken > sizeMax) return HttpRefusal.TrailersTooLarge;
-        _trailers ??= ArrayPool<byte>.Shared.Rent(sizeMax);
+        if (_trailerLength + taken > TrailerSizeMax + 2) return HttpRefusal.TrailersTooLarge;
+        if (_trailers is null || _trailers.Length < _trailerLength + taken)
+        {
+            var larger = BufferPool.RentTight(_trailerLength + taken);
+            Trailers.CopyTo(larger);
+            if (_trailers is not null) BufferPool.Return(_trailers);
+            _trailers = larger;
+        }
+
         rest[..taken].CopyTo(_trailers.AsSpan(_trailerLength));
         _trailerLength += taken;
         consumed += taken;
@@ -212,10 +221,10 @@ public struct ChunkedDecoder(bool takesPadding)
             return HttpRefusal.None;
         }
 
-        if (_trailerLength > Bounds.TrailerSizeMax) return HttpRefusal.TrailersTooLarge;
-        var refusal = MessageHead.ParseFieldLine(line[..^2], 0, true, out var field);
+        if (_trailerLength > TrailerSizeMax) return HttpRefusal.TrailersTooLarge;
+        var refusal = MessageHead.ParseFieldLine(line[..^2], 0, !IsOfGrpc, out var field);
         if (refusal != HttpRefusal.None) return refusal;
-        if (TrailerFields.IsForbidden(field.Known, line[..field.NameLength])) return HttpRefusal.ForbiddenTrailer;
+        if (!IsOfGrpc && TrailerFields.IsForbidden(field.Known, line[..field.NameLength])) return HttpRefusal.ForbiddenTrailer;
         if (++_trailerCount > Bounds.FieldCountMax) return HttpRefusal.TrailersTooLarge;
         _trailerLineStart = _trailerLength;
         return HttpRefusal.None;

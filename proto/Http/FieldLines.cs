@@ -115,6 +115,31 @@ public sealed class FieldLines
         return _buffer.AsSpan(_length - count, count);
     }
 
+    /// <summary>Takes the next of some valid lines, each of which ends in CR LF.</summary>
+    public static bool TryNext(scoped ref ReadOnlySpan<byte> lines, out ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    {
+        name = value = default;
+        if (lines.IsEmpty) return false;
+        var (colon, end) = (lines.IndexOf((byte)':'), lines.IndexOf((byte)'\n'));
+        name = lines[..colon];
+        value = lines[(colon + 1)..(end - 1)].Trim(" \t"u8);
+        lines = lines[(end + 1)..];
+        return true;
+    }
+
+    /// <summary>Finds the first of such lines that has a name, ignoring case.</summary>
+    public static bool TryFind(ReadOnlySpan<byte> lines, scoped ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    {
+        for (; lines.Length > name.Length; lines = lines[(lines.IndexOf((byte)'\n') + 1)..])
+        {
+            if (lines[name.Length] == ':' && Ascii.EqualsIgnoreCase(lines[..name.Length], name))
+                return TryNext(ref lines, out _, out value);
+        }
+
+        value = default;
+        return false;
+    }
+
     /// <summary>Encodes one line once, to be added often.</summary>
     public static byte[] Encode(string name, string value) => Encoding.ASCII.GetBytes($"{name}: {value}\r\n");
 }

@@ -19,7 +19,7 @@ public enum HttpRefusal : byte
     InvalidTarget,
     /// <summary>The target is longer than <see cref="Bounds.TargetSizeMax"/>.</summary>
     TargetTooLong,
-    /// <summary>Not HTTP/1.x (RFC 9112 2.3); HTTP/2's preface is among these.</summary>
+    /// <summary>Not HTTP/1.x (RFC 9112 2.3). So is HTTP/2's preface, where it does not begin a service's connection.</summary>
     UnsupportedVersion,
     /// <summary>The head is longer than <see cref="MessageHead.SizeMax"/>.</summary>
     HeadTooLarge,

@@ -84,8 +84,14 @@ public sealed class RequestHead : MessageHead
     public int? MaxForwards { get; private set; }
 
     /// <summary>Whether repeating the request has no further effect (RFC 9110 9.2.2).</summary>
-    public bool IsIdempotent =>
-        Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Put or HttpMethod.Delete or HttpMethod.Options or HttpMethod.Trace;
+    public bool IsIdempotent => IsGrpcRead
+        || Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Put or HttpMethod.Delete or HttpMethod.Options or HttpMethod.Trace;
+
+    /// <summary>Whether it is a gRPC call whose method only reads, as its service's profile says.</summary>
+    public bool IsGrpcRead { get; private set; }
+
+    /// <summary>Whether it has gRPC's method and media type. It is a gRPC call only if it has come by HTTP/2.</summary>
+    public bool HasGrpcType => Method == HttpMethod.Post && TryGet(KnownField.ContentType, out var type) && Grpc.IsType(Value(type));
 
     internal override bool IsRequest => true;
 
@@ -95,7 +101,7 @@ public sealed class RequestHead : MessageHead
         base.Reset();
         Method = HttpMethod.Other;
         _methodLength = _targetStart = _targetLength = _authorityStart = _authorityLength = 0;
-        ExpectsContinue = IsUpgrade = TakesTrailers = false;
+        ExpectsContinue = IsUpgrade = TakesTrailers = IsGrpcRead = false;
         MaxForwards = null;
         _rootedTarget = [];
     }
@@ -123,6 +129,9 @@ public sealed class RequestHead : MessageHead
 
     /// <summary>Makes <see cref="Method"/> POST, for a PUT that its service takes as one. It is passed on as it was sent.</summary>
     public void CountAsPost() => Method = HttpMethod.Post;
+
+    /// <summary>Sets <see cref="IsGrpcRead"/>.</summary>
+    public void CountAsGrpcRead() => IsGrpcRead = true;
 
     private static HttpMethod ResolveMethod(ReadOnlySpan<byte> method)
     {

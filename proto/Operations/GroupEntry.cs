@@ -34,7 +34,7 @@ public enum SiteResult : byte
 public abstract record GroupEntry
 {
     /// <summary>The newest version that this agent reads; older ones it reads too. Each site tells its own in its heartbeats.</summary>
-    public const byte Newest = 13;
+    public const byte Newest = 14;
 
     /// <summary>The first version whose readers assert every user as it is (<see cref="UserNames"/>).</summary>
     public const byte WideUsers = 5;

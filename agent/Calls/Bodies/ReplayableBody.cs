@@ -22,6 +22,7 @@ internal sealed class ReplayableBody : IAsyncDisposable
     private Task<ReadOnlyMemory<byte>>? _fetch;
     private Reader? _current;
     private bool _ended;
+    private bool _isLast;
 
     /// <summary>Spools the client's body in a store, up to <paramref name="sizeMax"/> bytes.</summary>
     public ReplayableBody(BodySource client, IBodyStore store, long sizeMax = long.MaxValue)
@@ -43,17 +44,25 @@ internal sealed class ReplayableBody : IAsyncDisposable
         }
     }
 
-    // Only one read from the client is under way at a time, whichever reader began it. The current reader gets its result.
-    private Task<ReadOnlyMemory<byte>> FetchAsync()
+    /// <summary>No further destination follows, so the rest is not spooled. A dialogue may go on long after its response began.</summary>
+    public void StopKeeping()
+    {
+        lock (_gate) _isLast = true;
+    }
+
+    // Only one read from the client is under way at a time, whichever reader began it. The current reader gets its result. It begins one
+    // only when it has all that is spooled, since the piece may be kept nowhere else; null tells it to replay first.
+    private Task<ReadOnlyMemory<byte>>? FetchAsync(Reader reader, long offset)
     {
         lock (_gate)
         {
-            if (_fetch is { IsCompleted: false }) return _fetch;
-            return _fetch = FetchCoreAsync();
+            if (reader != _current) throw new BodyAbandonedException();
+            var isUnderWay = _fetch is { IsCompleted: false };
+            return offset < _spool.Length ? null : isUnderWay ? _fetch : _fetch = FetchCoreAsync(isKept: !_isLast);
         }
     }
 
-    private async Task<ReadOnlyMemory<byte>> FetchCoreAsync()
+    private async Task<ReadOnlyMemory<byte>> FetchCoreAsync(bool isKept)
     {
         var piece = await _client.ReadAsync();
         if (piece.IsEmpty)
@@ -62,7 +71,7 @@ internal sealed class ReplayableBody : IAsyncDisposable
             return piece;
         }
 
-        if (NotKept is not null) return piece;
+        if (NotKept is not null || !isKept) return piece;
         try
         {
             if (_spool.Length + piece.Length > _sizeMax)
@@ -110,14 +119,12 @@ internal sealed class ReplayableBody : IAsyncDisposable
                 return default;
             }
 
-            var before = body._spool.Length;
-            var piece = await body.FetchAsync();
+            // A fetch that an earlier reader began may have been spooled just now.
+            if (body.FetchAsync(this, _offset) is not { } fetch) return await ReplayAsync();
+            var piece = await fetch;
             if (_abandoned) throw new BodyAbandonedException();
             if (piece.IsEmpty) Finish();
-
-            // A fetch that an earlier reader began may have been spooled while this one was replaying.
-            if (_offset < before) return await ReplayAsync();
-            if (body.NotKept is null) _offset += piece.Length;
+            _offset = body._spool.Length;
             return piece;
         }
 

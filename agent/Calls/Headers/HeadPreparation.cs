@@ -44,6 +44,7 @@ internal sealed class HeadPreparation(Passages passages)
         if (request.Profile.FrontProxy is { } proxy) AddUser(proxy, edits, request.User, asserted);
         if (request.Workflow is not null) AddWorkflow(request, edits, isForSite);
         else if (request.CallSpan is { } span) AddTrace(request, edits, span);
+        if (request.IsGrpc) exchange.Grpc!.Prepare(edits, isForSite);
         if (request.IsTagChecked) edits.RemovedNames.Add([.. "If-Match"u8]);
         if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
         if (request.Question is { IsAnonymous: true }) RemoveAllButAddress(exchange.Request, edits);

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
+using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Calls.Sites;
 
@@ -44,9 +45,10 @@ internal sealed class SendingCounters(TimeProvider time)
     /// <param name="exchange">The request; other sites are told the scheme that it came by.</param>
     /// <param name="kind">What came of it.</param>
     /// <param name="status">The status of the answer; 0 for none.</param>
-    public void End(long begun, Exchange exchange, AttemptKind kind, int status = 0)
+    /// <param name="code">The code of a gRPC call that has failed before any message; null for none.</param>
+    public void End(long begun, Exchange exchange, AttemptKind kind, int status = 0, GrpcCode? code = null)
     {
-        Durations.Add(exchange.Request.Method, exchange.Origin.Scheme == "https", status, time.GetElapsedTime(begun));
+        Durations.Add(exchange.Request.Method, exchange.Origin.Scheme == "https", status, time.GetElapsedTime(begun), code);
         Interlocked.Increment(ref _outcomes[(int)kind]);
     }
 }

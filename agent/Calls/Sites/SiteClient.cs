@@ -81,7 +81,10 @@ internal sealed class SiteClient(
     /// <summary>Sends a request to one site and reads its answer up to the head. The caller owns the call.</summary>
     public ValueTask<Call> TryAsync(in PlannedRequest request, string at) =>
         request.Impatience?.WhyPassedOver(at) is { } reason ? new(Call.PassedOver(request.Exchange, reason))
-        : request.Workflow is { Scope.HasFastest: true } && IsTimed(request) ? TryTimedAsync(request, at)
+        : request.Exchange.Grpc is { IsOverdue: true } ? new(new Call(request.Exchange, Problems.DeadlinePassed()))
+        : request.Workflow is not { Scope.HasFastest: true } || request.Exchange.Origin.Link is not null ? TryAtAsync(request, at)
+        : request.IsGrpc ? TryTimedCallAsync(request, at)
+        : IsTimed(request) ? TryTimedAsync(request, at)
         : TryAtAsync(request, at);
 
     /// <summary>When a request leaves a site for later alternatives. Only what goes on after a lost response stops waiting.</summary>
@@ -91,7 +94,8 @@ internal sealed class SiteClient(
     public Impatience ImpatienceOf(in PlannedRequest request, IEnumerable<Plan> later, bool hasResponse)
     {
         var head = request.Exchange.Request;
-        var after = head.IsIdempotent ? FailOverAfter(request.Service) : null;
+        var mayBeStream = request.IsGrpc && !request.Profile.Grpc.IsUnary(request.Exchange.Target);
+        var after = head.IsIdempotent && !mayBeStream ? FailOverAfter(request.Service) : null;
         return new(mesh, request.Service, later)
         {
             HasResponse = hasResponse,
@@ -104,8 +108,26 @@ internal sealed class SiteClient(
     public bool HasInstance(string service) => services.ContainsKey(service);
 
     // An upload's time is its client's, and a strong read's is its group's.
-    private static bool IsTimed(in PlannedRequest request) => !request.IsStrong && request.Exchange is { Origin.Link: null } exchange
-        && exchange.Request is { Framing: not BodyFraming.Chunked, ContentLength: <= Bounds.LargeBufferSize };
+    private static bool IsTimed(in PlannedRequest request) =>
+        !request.IsStrong && request.Exchange.Request is { Framing: not BodyFraming.Chunked, ContentLength: <= Bounds.LargeBufferSize };
+
+    // A gRPC call is timed from the end of its request. It may be a stream that has nothing to say, so a long wait is no stall.
+    private async ValueTask<Call> TryTimedCallAsync(PlannedRequest request, string at)
+    {
+        var call = await TryAtAsync(request, at);
+        var (grpc, time) = (request.Exchange.Grpc!, Fastest.TimeOf(request.Service, at));
+        var isGivenUp = call.Problem is null or { Kind: CallProblems.NotAllowedKind };
+        if (call.Health is { Kind: AttemptKind.Answered, Status: < 500 })
+        {
+            if (grpc.SentAt is { } sentAt) time.End(sentAt, call.Health);
+        }
+        else if (call.HasAnswer || !isGivenUp || (grpc.IsOverdue && request.Profile.Grpc.IsUnary(request.Exchange.Target)))
+        {
+            time.End(time.Begin(), AttemptOutcome.Lost);
+        }
+
+        return call;
+    }
 
     private async ValueTask<Call> TryTimedAsync(PlannedRequest request, string at)
     {
@@ -189,6 +211,7 @@ internal sealed class SiteClient(
         try
         {
             var call = await SendAsync(request with { CallSpan = span }, at);
+            if (request.IsGrpc) HttpSpans.SetCall(span, exchange.Path, call.Code, isServed: call.Outcome.Kind == AttemptKind.Answered);
             if (call.HasAnswer) span.SetStatus(call.Answer.Status);
             else span.Fail(call.Problem?.Kind ?? "client-gone", call.Problem?.Title ?? "");
             return call;
@@ -210,6 +233,9 @@ internal sealed class SiteClient(
     private static bool IsSentAsFrontProxy(in PlannedRequest request) =>
         request.User is not null && request.Profile.Identity == IdentityRule.FrontProxy;
 
+    // The agent cannot read the messages of a gRPC call.
+    private bool IsTranslated(in PlannedRequest request) => !request.IsGrpc && ids?.IsNeeded(request.Profile, request.Service) == true;
+
     private void NoteArrival(in PlannedRequest request, LocalService service)
     {
         var exchange = request.Exchange;
@@ -227,7 +253,7 @@ internal sealed class SiteClient(
         NoteArrival(request, service);
         var asFrontProxy = IsSentAsFrontProxy(request);
         Rewriting? rewriting = null;
-        var isTranslated = ids?.IsNeeded(request.Profile, request.Service) == true;
+        var isTranslated = IsTranslated(request);
         var dryRunOption = DryRunDeletes.IgnoredOptionOf(request);
         if (isTranslated || dryRunOption is not null)
         {
@@ -272,9 +298,9 @@ internal sealed class SiteClient(
             var whyLeft = wait?.End();
             if (failure == CallFailure.None && whyLeft is null)
             {
-                sent.End(begun, exchange, AttemptKind.Answered, connection.Answer.Status);
-                NoteInWorkflow(request, connection.Answer);
                 call.Answered(AttemptOutcome.Answered(connection.Answer.Status));
+                sent.End(begun, exchange, AttemptKind.Answered, connection.Answer.Status, call.Code);
+                NoteInWorkflow(request, connection.Answer);
                 await SeeAnsweredAsync(request, call.Outcome.Status, created);
                 return call;
             }
@@ -283,7 +309,7 @@ internal sealed class SiteClient(
             Conclude(call, failure, service.Name, whyLeft);
             if (!again)
             {
-                sent.End(begun, exchange, AttemptKind.Lost);
+                sent.End(begun, exchange, call.Outcome.Kind);
                 workflows.GoOn(request.Workflow, request.Service, request.Profile);
                 return call;
             }
@@ -352,14 +378,7 @@ internal sealed class SiteClient(
                 return new Call(exchange, notAllowed);
             }
 
-            // An earlier agent would execute the change without the word.
-            if (request is { Replicate: true, Mode: not ScopeMode.Plain, Question: null } && known is { State: SiteState.Up }
-                && !known.Has(PeerFeature.ScopeWords) && NeededAccess.WhyNoRead(exchange.Request) is not null)
-            {
-                var word = ScopePrinter.PrintMode(request.Mode);
-                throw new LinkException(there, LinkError.TooOld, $"{there} does not know '{word}(...)' in a scope: upgrade {there}");
-            }
-
+            if (WhyTooOld(request, known) is { } lack) throw new LinkException(there, LinkError.TooOld, $"{there} {lack}: upgrade {there}");
             channel = mesh.OpenStream(there, OpeningOf(request, there, known, named));
         }
         catch (LinkException e)
@@ -379,9 +398,17 @@ internal sealed class SiteClient(
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service, wait?.End());
         if (call.HasAnswer && !request.IsProbe) NoteInWorkflow(request, there, call);
         if (VerdictIn(call, named) is > 0 and var status) Sees?.SeeOf(there, request, status);
-        sent.End(begun, exchange, call.Outcome.Kind, call.HasAnswer ? call.Answer.Status : 0);
+        sent.End(begun, exchange, call.Outcome.Kind, call.HasAnswer ? call.Answer.Status : 0, call.Code);
         return call;
     }
+
+    // An earlier agent would execute a change without its word, and give a service a gRPC call as HTTP/1.1.
+    private static string? WhyTooOld(in PlannedRequest request, SiteStatus? there) => there is not { State: SiteState.Up } ? null
+        : request.IsGrpc && !there.Has(PeerFeature.Grpc) ? "cannot carry gRPC calls"
+        : request is { Replicate: true, Mode: not ScopeMode.Plain, Question: null } && !there.Has(PeerFeature.ScopeWords)
+            && NeededAccess.WhyNoRead(request.Exchange.Request) is not null
+            ? $"does not know '{ScopePrinter.PrintMode(request.Mode)}(...)' in a scope"
+        : null;
 
     // A service drops the warnings that its own call gets, so the workflow takes them to the client.
     private static void NoteInWorkflow(in PlannedRequest request, string there, Call call)
@@ -410,7 +437,7 @@ internal sealed class SiteClient(
 
     private static UpstreamConnection BeginWithAgent(in PlannedRequest request, Channel channel, Rewriting? rewriting = null)
     {
-        var connection = new UpstreamConnection(channel, request.Exchange.Deadlines);
+        var connection = new UpstreamConnection(channel, request.Exchange.Deadlines) { IsGrpc = request.IsGrpc };
         connection.Answer.IsFromAgent = true;
         connection.Call.Begin(request, rewriting, null, false);
         return connection;
@@ -431,7 +458,7 @@ internal sealed class SiteClient(
         SignedIn = request.Exchange.SignedIn?.Id ?? "",
         Replicate = request.Replicate,
         Shared = request.Question?.Shared == true,
-        Compressed = known.GainsByCompression()
+        Compressed = known.GainsByCompression() && !request.IsGrpc
             && !request.Profile.MayHoldCredentials(request.Question is { } question ? question.Target.Span : request.Exchange.Target),
         Via = Users.ViaFor(request, there),
         Named = named.Named,

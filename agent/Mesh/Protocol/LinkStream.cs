@@ -25,6 +25,7 @@ internal sealed class LinkStream : ByteTransport, ILine
     private Outgoing? _writing;
     private TaskCompletionSource? _readable;
     private TaskCompletionSource? _writable;
+    private TaskCompletionSource? _reset;
     private long _sent;
     private long _limit = Bounds.StreamWindowStartSize;
     private long _sentUs;
@@ -220,7 +221,21 @@ internal sealed class LinkStream : ByteTransport, ILine
         _writing?.IsOver = true;
         Signal(ref _readable);
         Signal(ref _writable);
+        Signal(ref _reset);
         _link.Forget(this);
+    }
+
+    internal override void WhenReset(Action action)
+    {
+        Task reset;
+        lock (_link.Gate) reset = _failure is null ? (_reset = NewSignal()).Task : Task.CompletedTask;
+        _ = CallAsync();
+
+        async Task CallAsync()
+        {
+            await reset;
+            action();
+        }
     }
 
     private void Throw()
@@ -236,7 +251,7 @@ internal sealed class LinkStream : ByteTransport, ILine
             if (!_link.PeerPaces || _received.IsEnded || _writing is not null) return false;
 
             // Waking a read that only watches for the peer's going would cost an exception for each request.
-            _readable = null;
+            _readable = _reset = null;
             Fail(LinkError.Reset, "the stream's exchange is complete");
             return true;
         }
@@ -246,6 +261,7 @@ internal sealed class LinkStream : ByteTransport, ILine
     {
         lock (_link.Gate)
         {
+            _reset = null;
             if (_failure is null && !IsOver)
             {
                 if (Id != 0) _link.WriteReset(Id, LinkError.Reset, "the other site aborted the request");

@@ -19,7 +19,7 @@ public sealed class ArchitectureTests
         "Api/Contracts",
 
         // Helpers, bytes and sockets.
-        "Support", "Progress", "Translation/Text", "Translation/Json", "Transport", "Transport/Compression",
+        "Support", "Progress", "Translation/Text", "Translation/Json", "Transport", "Transport/Compression", "Transport/Http2",
 
         // Links between sites, and the settings, which name them.
         "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",
