@@ -8,6 +8,7 @@ import peers
 TITLES = {
     'intercept': 'In front of one service (nginx, 128-byte responses, 64 connections; 1 MB responses for CPU per GB), HAProxy = 1; HAProxy with one thread and nginx with one '
                  'worker, Cheops and YARP with their defaults; {of}:',
+    'grpc_calls': 'In front of one gRPC service (nghttpd, unary calls of 128 bytes each way, 64 under way), HAProxy = 1; {of}:',
     'footprint': 'An idle agent; {of}, and one start for the figures with a link:',
     'links': 'Through two agents to another site (loopback), beside programs with the NATS client that the agent uses; {of}:',
     'lines': 'Sites that are 100 ms apart. A figure without a unit is the round trips of a write with `&`; {of}:',

@@ -1,5 +1,6 @@
 using Cheops.Tests.Fuzz.Groups;
 using Cheops.Tests.Fuzz.Http;
+using Cheops.Tests.Fuzz.Http2;
 using Cheops.Tests.Fuzz.Links;
 using Cheops.Tests.Fuzz.Operations;
 using Cheops.Tests.Fuzz.Scopes;
@@ -18,6 +19,7 @@ public static class FuzzTargets
         new ResponseTarget(),
         new ChunkedTarget(),
         new ForwardTarget(),
+        new Http2Target(),
         new FrameTarget(),
         new GroupMessageTarget(),
         new GroupLogTarget(),

@@ -23,6 +23,11 @@ internal sealed class ReplayableBody : IAsyncDisposable
     private Reader? _current;
     private bool _ended;
     private bool _isLast;
+    private bool _isDisposed;
+    private int _spoolUsers = 1;
+
+    // Where in the body the piece of the last fetch begins.
+    private long _fetchedAt;
 
     /// <summary>Spools the client's body in a store, up to <paramref name="sizeMax"/> bytes.</summary>
     public ReplayableBody(BodySource client, IBodyStore store, long sizeMax = long.MaxValue)
@@ -50,28 +55,41 @@ internal sealed class ReplayableBody : IAsyncDisposable
         lock (_gate) _isLast = true;
     }
 
-    // Only one read from the client is under way at a time, whichever reader began it. The current reader gets its result. It begins one
-    // only when it has all that is spooled, since the piece may be kept nowhere else; null tells it to replay first.
-    private Task<ReadOnlyMemory<byte>>? FetchAsync(Reader reader, long offset)
+    public ValueTask DisposeAsync()
+    {
+        lock (_gate)
+        {
+            if (_isDisposed) return default;
+            _current?.Abandon();
+            (_current, _isDisposed) = (null, true);
+        }
+
+        return LeaveSpoolAsync();
+    }
+
+    // Only one read from the client is under way at a time, whichever reader began it. A reader begins one only when it has all that is
+    // spooled, since the piece may be kept nowhere else; null tells it to replay first.
+    private Task<ReadOnlyMemory<byte>>? FetchAsync(Reader reader, long offset, out long fetchedAt)
     {
         lock (_gate)
         {
             if (reader != _current) throw new BodyAbandonedException();
-            var isUnderWay = _fetch is { IsCompleted: false };
-            return offset < _spool.Length ? null : isUnderWay ? _fetch : _fetch = FetchCoreAsync(isKept: !_isLast);
+            if (_fetch is not { IsCompleted: false })
+            {
+                _fetchedAt = _spool.Length;
+                _fetch = offset < _fetchedAt ? null : FetchCoreAsync(isKept: !_isLast);
+            }
+
+            fetchedAt = _fetchedAt;
+            return offset < _fetchedAt ? null : _fetch;
         }
     }
 
     private async Task<ReadOnlyMemory<byte>> FetchCoreAsync(bool isKept)
     {
         var piece = await _client.ReadAsync();
-        if (piece.IsEmpty)
-        {
-            _ended = true;
-            return piece;
-        }
-
-        if (NotKept is not null || !isKept) return piece;
+        if (piece.IsEmpty) _ended = true;
+        if (piece.IsEmpty || NotKept is not null || !isKept || !TryUseSpool()) return piece;
         try
         {
             if (_spool.Length + piece.Length > _sizeMax)
@@ -82,15 +100,21 @@ internal sealed class ReplayableBody : IAsyncDisposable
         {
             NotKept = e;
         }
+        finally
+        {
+            await LeaveSpoolAsync();
+        }
 
         return piece;
     }
 
-    public ValueTask DisposeAsync()
+    // A response may end while its request is still being read. The spool is freed by whoever uses it last.
+    private bool TryUseSpool()
     {
-        lock (_gate) _current?.Abandon();
-        return _spool.DisposeAsync();
+        lock (_gate) return !_isDisposed && Interlocked.Increment(ref _spoolUsers) > 0;
     }
+
+    private ValueTask LeaveSpoolAsync() => Interlocked.Decrement(ref _spoolUsers) == 0 ? _spool.DisposeAsync() : default;
 
     private sealed class Reader(ReplayableBody body) : BodySource
     {
@@ -119,10 +143,11 @@ internal sealed class ReplayableBody : IAsyncDisposable
                 return default;
             }
 
-            // A fetch that an earlier reader began may have been spooled just now.
-            if (body.FetchAsync(this, _offset) is not { } fetch) return await ReplayAsync();
+            // A fetch that an earlier reader began may have been spooled just now, and even replayed.
+            if (body.FetchAsync(this, _offset, out var fetchedAt) is not { } fetch) return await ReplayAsync();
             var piece = await fetch;
             if (_abandoned) throw new BodyAbandonedException();
+            if (fetchedAt < _offset) return await ReadAsync();
             if (piece.IsEmpty) Finish();
             _offset = body._spool.Length;
             return piece;
@@ -131,10 +156,18 @@ internal sealed class ReplayableBody : IAsyncDisposable
         private async ValueTask<ReadOnlyMemory<byte>> ReplayAsync()
         {
             if (_buffer.Length == 0) _buffer = ArrayPool<byte>.Shared.Rent(Bounds.LargeBufferSize);
-            var read = await body._spool.ReadAsync(_offset, _buffer, CancellationToken.None);
-            if (_abandoned) throw new BodyAbandonedException();
-            _offset += read;
-            return _buffer.AsMemory(0, read);
+            if (!body.TryUseSpool()) throw new BodyAbandonedException();
+            try
+            {
+                var read = await body._spool.ReadAsync(_offset, _buffer, CancellationToken.None);
+                if (_abandoned) throw new BodyAbandonedException();
+                _offset += read;
+                return _buffer.AsMemory(0, read);
+            }
+            finally
+            {
+                await body.LeaveSpoolAsync();
+            }
         }
 
         private void Finish()

@@ -44,12 +44,14 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
     [Theory]
     [InlineData(Here, 1)]
     [InlineData(There, 2)]
-    public async Task AWatchTellsOfEachChangeAtOnce(string scope, int site)
+    public Task AWatchTellsOfEachChangeAtOnce(string scope, int site) => WatchAsync(scope, site, $"watched-{site}");
+
+    private async Task WatchAsync(string scope, int site, string prefix)
     {
         await using var watch = Daemon.Start(sites.Kubectl(1, "user", scope, "get", "pods", "-w"), new Dictionary<string, string>());
         for (var i = 1; i <= 3; i++)
         {
-            var name = $"watched-{site}-{i}";
+            var name = $"{prefix}-{i}";
             (await sites.RunWithAsync(Pod(name), site, "admin", "direct", "create", "-f", "-")).Succeeded();
             await Wait.UntilAsync(
                 $"the watch tells of {name}", () => watch.Log.Contains(name, StringComparison.Ordinal), more: () => watch.Log);
@@ -107,9 +109,10 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
     [Theory]
     [InlineData(Here, 1)]
     [InlineData(There, 2)]
-    public async Task TheApplicationsOwnErrorsPassUnchanged(string scope, int site)
+    public Task TheApplicationsOwnErrorsPassUnchanged(string scope, int site) => CompareErrorsAsync(scope, site, $"errors-{site}");
+
+    private async Task CompareErrorsAsync(string scope, int site, string name)
     {
-        var name = $"errors-{site}";
         (await sites.RunWithAsync(Pod(name), 1, "user", scope, "create", "-f", "-")).Succeeded();
         foreach (var arguments in new[]
         {
@@ -125,6 +128,30 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
 
         var again = await sites.RunWithAsync(Pod(name), 1, "user", scope, "create", "-f", "-");
         Assert.Contains("AlreadyExists", again.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task KubectlWorksTheSameByHttp2()
+    {
+        await PreferAsync("on", version: "2");
+        try
+        {
+            await PodsAreMadeChangedAndDeletedWhereTheScopeSays(There, "token", 2);
+            await UsersAreThemselvesAtBothSites("user", "dev");
+            await CompareErrorsAsync(There, 2, "errors-http2");
+            await WatchAsync(There, 2, "watched-http2");
+        }
+        finally
+        {
+            await PreferAsync(null, version: "1.1");
+        }
+
+        Task PreferAsync(string? value, string version)
+        {
+            sites.Mesh[1].Reload("CHEOPS_PREFER_HTTP2", value);
+            string[] curl = ["curl", "-sk", "--noproxy", "*", "-o", "/dev/null", "-w", "%{http_version}", $"{sites.UrlOf(1)}/version"];
+            return Wait.UntilAsync($"clients get HTTP/{version}", async () => (await Commands.RunAsync(curl)).Output == version);
+        }
     }
 
     [Fact]

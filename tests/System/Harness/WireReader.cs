@@ -35,7 +35,7 @@ internal sealed class WireReader(Stream stream)
         while (await ReadLineAsync() is { Length: > 0 } line)
         {
             var colon = line.IndexOf(':', StringComparison.Ordinal);
-            fields.Add((line[..colon], line[(colon + 1)..].Trim()));
+            fields.Add((line[..colon], line[(colon + 1)..].Trim(' ', '\t')));
         }
 
         return new WireHead(first, fields);
@@ -50,7 +50,7 @@ internal sealed class WireReader(Stream stream)
             if (_start == _end && !await FillAsync())
                 return line.Count == 0 ? null : throw new IOException("the stream ended within a line");
             var one = _buffer[_start++];
-            if (one == '\n') return Encoding.ASCII.GetString([.. line.Take(line.Count - 1)]);
+            if (one == '\n') return Encoding.Latin1.GetString([.. line.Take(line.Count - 1)]);
             line.Add(one);
         }
     }

@@ -394,8 +394,29 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public List<Exception> Errors { get; } = [];
 
+        /// <summary>Makes the connections to services that speak something else than HTTP/1.1.</summary>
+        public Dictionary<string, Func<Channel>> Dials { get; } = [];
+
+        public LocalService Local(string service) => _parts.Services[service];
+
+        /// <summary>A client's connection on which it may speak HTTP/2.</summary>
+        public Channel ConnectByHttp2(string service, IStreamSlots slots)
+        {
+            var (client, server) = MemoryTransport.Pair();
+            var origin = new ExchangeOrigin { Service = service, Scheme = "http", ClientAddress = "192.0.2.1" };
+            _ = new ServerConnection(server, origin, Context() with { Handler = new Latest(this) }) { Streams = slots }.RunAsync();
+            return client;
+        }
+
+        // The connection outlasts a change of the handler.
+        private sealed class Latest(Site site) : IExchangeHandler
+        {
+            public ValueTask HandleAsync(Exchange exchange) => site._handler.HandleAsync(exchange);
+        }
+
         private Channel Connect(string service)
         {
+            if (Dials.TryGetValue(service, out var dial)) return dial();
             if (!Services.ContainsKey(service)) throw new IOException($"{service} does not run");
             var (ours, theirs) = MemoryTransport.Pair();
             _ = ServeAsync(service, theirs);
