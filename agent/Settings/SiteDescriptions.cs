@@ -147,7 +147,8 @@ internal static class SiteDescriptions
                 "How long `;`, `around` and `fastest` wait for a site's response head before they try the next site."u8,
                 """
                 The range is `1s` to `10m`. It applies to GET, HEAD, OPTIONS, PUT and DELETE, while a later site is up. The site that was
-                left may still execute the request.
+                left may still execute the request. Of gRPC's methods it applies to those that the profile lists in both `grpc.reads` and
+                `grpc.unary`.
 
                 A response that has begun is never cut. Nor is an upgrade, or a request that may be a watch or a long poll:
 

@@ -49,6 +49,8 @@ internal static class ErrorTypes
         - `alertmanager`: a JSON string. `amtool` prints the text only for some statuses, so it gets 400 or 500, and the real status ends
           the text.
 
+        A gRPC call gets [a status](../applications.md#http2-and-grpc), whose message ends with the error's type.
+
         ## Users without access
 
         A user whom the application refuses gets no `Cheops-Replicas` header, and no `Cheops-Plan` or `Warning` that reveals a replicant.
@@ -68,11 +70,17 @@ internal static class ErrorTypes
                 "The agent cannot tell which scoped request a service's call belongs to, or has forgotten that request."u8,
                 "Set `propagate`, `correlate.keep` or `ambiguous` in the profile."u8),
             new("bad-request", "400, 414, 417, 431, 501, 505", Varies,
-                "The request is not valid HTTP/1.1, exceeds a size limit, or uses `CONNECT`."u8,
+                "The request is not valid HTTP, exceeds a size limit, or uses `CONNECT`."u8,
                 "Fix the client. `detail` names the violation."u8),
             new("body-too-large", "413", Safe,
                 "The body must name the resource that the request changes, but the agent finds no name at the start of the body."u8,
                 "Send a smaller body, or put the id first."u8),
+            new("deadline-exceeded", "504", Unsafe,
+                "A gRPC call's deadline has passed."u8,
+                "Check the service, or give the call more time."u8),
+            new("grpc-not-replicated", "422", Safe,
+                "The scope of a gRPC call replicates, divides or joins."u8,
+                "Name one site, or several with `;`, `around` or `fastest`. To replicate, use the service's REST API."u8),
             new("identity-unknown", "401, 403", Safe,
                 "The agent cannot identify the user. This site does not know the bearer token, the service's `whoami` gives no name "u8
                 + "for the credential, or the names in the client certificate cannot be passed on."u8,
@@ -97,6 +105,9 @@ internal static class ErrorTypes
             new("signed-request", "422", Safe,
                 "A signed S3 request cannot be executed at several sites."u8,
                 "Name one site in the scope, or use `;`."u8),
+            new("tls-required", "400", Safe,
+                "A request without TLS has reached a listener with `CHEOPS_TLS_CERT`."u8,
+                "Use `https://`, or turn TLS on in the client."u8),
             new("trial-not-read", "422", Safe,
                 "A DELETE asks for a dry run in its query, but has a body, so the service would ignore the query."u8,
                 "Put the option into the JSON body, or send no body."u8),
@@ -113,7 +124,7 @@ internal static class ErrorTypes
                 "The service's response is not valid HTTP, or one site's part of a joined list is broken or rate-limited (429)."u8,
                 "Check that service. Retry a list."u8),
             new("answer-late", "504", Unsafe,
-                "The service did not respond within 600 s, or failover has left it."u8,
+                "The service did not respond within 600 s or a gRPC call's deadline, or failover has left it."u8,
                 "Check the service."u8),
             new("answer-lost", "502", Unsafe,
                 "The connection closed after the request was sent, without a response."u8,
@@ -156,7 +167,7 @@ internal static class ErrorTypes
                 "The site in `target` is down, or did not complete the request (502)."u8,
                 "Run `cheops sites` for the reason, and `cheops ping SITE` to test the link."u8),
             new("too-busy", "503", Safe,
-                "8,192 requests are in progress for this service."u8,
+                "8,192 requests are in progress for this service. In the log, also: a client has 1,000 streams on one connection."u8,
                 "Retry after `Retry-After`, and check whether the service hangs."u8),
             new("upgrade-first", "503, 409", Varies,
                 "Another site runs a version of Cheops that is too old for this request."u8,
@@ -394,7 +405,7 @@ internal static class ErrorTypes
                 "The client sent or read nothing for 60 s, or sent its body too slowly."u8,
                 "Check the client."u8),
             new("tunnel-idle", "408", Unsafe,
-                "An upgraded connection had no traffic for 4 hours."u8,
+                "An upgraded connection, or a gRPC call without a deadline, had no traffic for 4 hours."u8,
                 "Reconnect, or have the client send keep-alives."u8),
         ]);
 }

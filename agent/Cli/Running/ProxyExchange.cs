@@ -187,7 +187,8 @@ internal sealed class ProxyExchange(
 
         void Out(ReadOnlyMemory<byte> piece)
         {
-            if (isFirstOut && piece.Span[0] != TlsHandshake) notes.Tunnel(host);
+            if (isFirstOut && piece.Span.StartsWith("PRI "u8)) notes.Http2(host);
+            else if (isFirstOut && piece.Span[0] != TlsHandshake) notes.Tunnel(host);
             isFirstOut = false;
         }
 

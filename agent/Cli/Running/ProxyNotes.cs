@@ -29,6 +29,10 @@ internal sealed class ProxyNotes(Action<string> print)
             + "TLS. Use the agent's http listener, a path prefix /@SCOPE, or a listener with a scope");
     }
 
+    /// <summary>Requests of HTTP/2 pass within a tunnel, as gRPC's do through a proxy.</summary>
+    public void Http2(string host) =>
+        Once($"cheops run: gRPC and HTTP/2 requests to {host} pass without the scope. Send it as metadata, or use a listener with a scope");
+
     // A command that runs for days may meet ever new texts: it then sees an old one again, and misses none.
     private void Once(string line)
     {

@@ -91,7 +91,8 @@ public static class Frames
         {
             var length = BinaryPrimitives.ReadInt32BigEndian(rest) >> 8;
             FuzzException.Demand(length <= 16_384, "a frame is too large");
-            var frame = new SentFrame(rest[3], rest[4], BinaryPrimitives.ReadInt32BigEndian(rest[5..]), rest.Slice(9, length).ToArray(), "");
+            var frame =
+                new SentFrame(rest[3], rest[4], BinaryPrimitives.ReadInt32BigEndian(rest[5..]), rest.Slice(9, length).ToArray(), "");
             rest = rest[(9 + length)..];
             if (frame.Type == ContinuationType)
             {
@@ -99,7 +100,8 @@ public static class Frames
                 frames.RemoveAt(frames.Count - 1);
             }
 
-            frames.Add(frame.Type == HeadersType && (frame.Flags & EndHeaders) != 0 ? frame with { Fields = FieldsOf(frame.Payload) } : frame);
+            frames.Add(
+                frame.Type == HeadersType && (frame.Flags & EndHeaders) != 0 ? frame with { Fields = FieldsOf(frame.Payload) } : frame);
         }
 
         return frames;

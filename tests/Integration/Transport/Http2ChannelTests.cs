@@ -9,7 +9,8 @@ namespace Cheops.Tests.Integration.Transport;
 public sealed class Http2ChannelTests : ChannelContract, IAsyncLifetime
 {
     private readonly Deadlines _deadlines = new(TimeProvider.System);
-    private readonly System.Threading.Channels.Channel<Http2Transport> _served = System.Threading.Channels.Channel.CreateUnbounded<Http2Transport>();
+    private readonly System.Threading.Channels.Channel<Http2Transport> _served =
+        System.Threading.Channels.Channel.CreateUnbounded<Http2Transport>();
     private Http2Connection _client = null!;
     private Task _running = Task.CompletedTask;
 

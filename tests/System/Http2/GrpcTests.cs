@@ -45,7 +45,8 @@ public sealed class GrpcTests : IAsyncLifetime
             (await Commands.RunAsync(Python("calls.py", [$"{Here.Address}:18000", site.Name, "all", .. isSecure ? [Ca] : (string[])[]])))
                 .Succeeded();
             await Wait.UntilAsync(
-                "the service has seen both calls end", () => service.Log.Contains("ended: cancelled") && service.Log.Contains("ended: late"));
+                "the service has seen both calls end", () =>
+                    service.Log.Contains("ended: cancelled") && service.Log.Contains("ended: late"));
         }
 
         const string Count = "http_server_request_duration_seconds_count";
@@ -106,7 +107,8 @@ public sealed class GrpcTests : IAsyncLifetime
     }
 
     private string[] Etcdctl(int port, params string[] arguments) =>
-        ["etcdctl", "--cacert", Ca, "--endpoints", $"https://{Here.Address}:{port}", "--command-timeout", "50s", "--dial-timeout", "50s", .. arguments];
+        ["etcdctl", "--cacert",
+            Ca, "--endpoints", $"https://{Here.Address}:{port}", "--command-timeout", "50s", "--dial-timeout", "50s", .. arguments];
 
     private string File(Site site, string ending) => Path.Combine(Here.Directory, $"{site.Name.ToLowerInvariant()}.{ending}");
 
@@ -127,7 +129,8 @@ public sealed class GrpcTests : IAsyncLifetime
             Front(site, isSecure);
         }
 
-        await Wait.UntilAsync("the shops are ready", () => _services.TrueForAll(shop => shop.Log.Contains("ready")), more: () => _services[0].Log);
+        await Wait.UntilAsync(
+            "the shops are ready", () => _services.TrueForAll(shop => shop.Log.Contains("ready")), more: () => _services[0].Log);
         await StartAsync();
     }
 

@@ -61,7 +61,8 @@ public sealed class Http2ClientTests : IAsyncLifetime
     {
         var file = Path.Combine(Here.Directory, "upload");
         await File.WriteAllTextAsync(file, string.Concat(Enumerable.Range(0, 600_000)));
-        string[] upload = ["curl", "-sS", "--noproxy", "*", "--http2-prior-knowledge", "-H", $"Scope: {scope}", "--data-binary", $"@{file}"];
+        string[] upload =
+            ["curl", "-sS", "--noproxy", "*", "--http2-prior-knowledge", "-H", $"Scope: {scope}", "--data-binary", $"@{file}"];
         var echoed = await Commands.RunAsync([.. upload, "-w", "%header{cheops-site}", $"{Here.Of("shop")}echo"]);
         Assert.True(await File.ReadAllTextAsync(file) + site == echoed.Succeeded().Output, "the body has changed");
         Assert.Equal("too large", (await Commands.RunAsync([.. upload, $"{Here.Of("shop")}refuse"])).Succeeded().Output);
@@ -79,7 +80,8 @@ public sealed class Http2ClientTests : IAsyncLifetime
     [Fact]
     public async Task A_stopping_agent_says_GOAWAY_and_finishes_what_is_under_way()
     {
-        await using var client = Daemon.Start(["stdbuf", "-oL", "nghttp", "-v", $"{Here.Of("shop")}slow"], new Dictionary<string, string>());
+        await using var client =
+            Daemon.Start(["stdbuf", "-oL", "nghttp", "-v", $"{Here.Of("shop")}slow"], new Dictionary<string, string>());
         await Wait.ForAsync(Task.WhenAny(_begun.Task), "the service has the request");
         Here.Agent.Signal(Daemon.SigTerm);
         await Wait.UntilAsync("the client has GOAWAY", () => client.Log.Contains("recv GOAWAY"), more: () => client.Log);
@@ -107,7 +109,8 @@ public sealed class Http2ClientTests : IAsyncLifetime
         }
 
         var values = Enumerable.Range(0, 200).Select(i => call.Head[$"x-{i}"]).TakeWhile(value => value is not null);
-        var body = call.Target == "/echo" ? await call.Reader.ReadBodyAsync(call.Head) : Encoding.Latin1.GetBytes(string.Join('\n', values));
+        var body =
+            call.Target == "/echo" ? await call.Reader.ReadBodyAsync(call.Head) : Encoding.Latin1.GetBytes(string.Join('\n', values));
         await call.WriteAsync($"HTTP/1.1 200 OK\r\nContent-Length: {body.Length}\r\n\r\n");
         await call.Stream.WriteAsync(body);
     }

@@ -27,7 +27,8 @@ public sealed class GrpcCallTests : GrpcSites
         Assert.Null(served["cheops-grpc"]);
 
         var details = new string('d', 20_000);
-        await DoAsync(served.EndAsync(GrpcCode.Aborted, $"x-request-id: 1\r\nset-cookie: a\r\nauthorization: b\r\nlong-bin: {details}\r\n"));
+        await DoAsync(
+            served.EndAsync(GrpcCode.Aborted, $"x-request-id: 1\r\nset-cookie: a\r\nauthorization: b\r\nlong-bin: {details}\r\n"));
         Assert.Equal(
             (GrpcCode.Aborted, "1", "a", "b", details),
             (call.Code, call["x-request-id"], call["set-cookie"], call["authorization"], call["long-bin"]));
@@ -61,7 +62,7 @@ public sealed class GrpcCallTests : GrpcSites
         await DoAsync(First.Calls[0].EndAsync(GrpcCode.NotFound));
         await DoAsync(Assert.Single(Second.Calls).SendHeadAsync());
         await PassAsync(600);
-        Assert.Equal("Site2", call["cheops-site"]);
+        Assert.Equal((true, false), (call.HasHead, call.IsEnded));
     }
 
     [Fact]

@@ -54,7 +54,8 @@ internal sealed class GrpcEnd
             for (ReadOnlySpan<byte> rest = Encoding.Latin1.GetBytes(Message.Body); ;)
             {
                 var step = chunks.Step(rest, out var taken, out var start, out var length, out _);
-                if (step != ChunkedStep.Data) return (data.ToString(), Encoding.Latin1.GetString(chunks.Trailers), step == ChunkedStep.Done);
+                if (step != ChunkedStep.Data)
+                    return (data.ToString(), Encoding.Latin1.GetString(chunks.Trailers), step == ChunkedStep.Done);
                 data.Append(Encoding.Latin1.GetString(rest.Slice(start, length)));
                 rest = rest[taken..];
             }

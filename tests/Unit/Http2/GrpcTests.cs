@@ -25,11 +25,12 @@ public sealed class GrpcTests
     [InlineData("-1S", null)]
     [InlineData("5s", null)]
     [InlineData("S", null)]
-    public void A_timeout_is_read_in_each_unit(string value, long? ms) => Assert.Equal(ms, Grpc.ReadTimeout(Encoding.ASCII.GetBytes(value)));
+    public void A_timeout_is_read_in_each_unit(string value, long? ms) =>
+        Assert.Equal(ms, Grpc.ReadTimeout(Encoding.ASCII.GetBytes(value)));
 
     [Fact]
-    public void A_timeout_that_is_written_is_valid_and_never_shorter() => Gen.Long[1, 99_999_999L * 3_600_000].Select(Gen.Int[0, 48]).Sample(
-        sample =>
+    public void A_timeout_that_is_written_is_valid_and_never_shorter() =>
+        Gen.Long[1, 99_999_999L * 3_600_000].Select(Gen.Int[0, 48]).Sample(sample =>
         {
             var ms = Math.Max(1, sample.Item1 >> sample.Item2);
             Assert.InRange(Grpc.ReadTimeout(Encoding.ASCII.GetBytes(Grpc.WriteTimeout(ms)))!.Value, ms, ms + (ms / 10_000));
@@ -48,7 +49,8 @@ public sealed class GrpcTests
         var lines = new FieldLines();
         Grpc.AddStatus(lines, GrpcCode.NotFound, $"100% {new string('é', 5_000)}");
         Assert.Equal(
-            $"grpc-status: 5\r\ngrpc-message: 100%25 {string.Concat(Enumerable.Repeat("%C3%A9", 997))}\r\n", Encoding.ASCII.GetString(lines.Written));
+            $"grpc-status: 5\r\ngrpc-message: 100%25 {string.Concat(Enumerable.Repeat("%C3%A9", 997))}\r\n",
+            Encoding.ASCII.GetString(lines.Written));
     }
 
     [Theory]

@@ -6,6 +6,9 @@ namespace Cheops.Tests.Unit.Http2;
 
 public sealed class HpackTests
 {
+    // Around the sizes at which a length takes another byte.
+    private static readonly Gen<int> Sizes = Gen.OneOf(Gen.Int[0, 300], Gen.Int[16_400, 16_600]);
+
     private sealed class Lines : List<string>, IFieldSink
     {
         public void Add(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value) =>
@@ -69,7 +72,7 @@ public sealed class HpackTests
 
     [Fact]
     public void What_is_encoded_is_decoded_with_names_in_lower_case() =>
-        Gen.Select(Gen.String[Gen.Char.AlphaNumeric, 1, 200], Gen.OneOf(Gen.Int[0, 300], Gen.Int[16_400, 16_600])).List[0, 5].Sample(fields =>
+        Gen.Select(Gen.String[Gen.Char.AlphaNumeric, 1, 200], Sizes).List[0, 5].Sample(fields =>
         {
             var (block, lines) = (default(ByteQueue), new Lines());
             foreach (var (name, size) in fields) HpackEncoder.Write(ref block, Encoding.ASCII.GetBytes(name), new byte[size]);

@@ -78,7 +78,8 @@ public sealed class TranslationTests
     {
         var stream = _server.Send(Headers(1, true, Get));
         _server.Write(
-            stream, $"HTTP/1.1 103 Hints\r\nLink: a\r\n\r\nHTTP/1.1 200 OK\r\nConnection: close\r\n{Chunked}2\r\nab\r\n0\r\nSum: 7\r\n\r\n");
+            stream,
+            $"HTTP/1.1 103 Hints\r\nLink: a\r\n\r\nHTTP/1.1 200 OK\r\nConnection: close\r\n{Chunked}2\r\nab\r\n0\r\nSum: 7\r\n\r\n");
         Assert.Equal(
             [(":status: 103\nlink: a", false), (":status: 200", false), ("", false), ("sum: 7", true)],
             _server.Sent().Select(frame => (frame.Fields, frame.EndsStream)));
@@ -148,8 +149,10 @@ public sealed class TranslationTests
             {
                 var (calls, chance) = (sample.Item1, new Random(sample.Item2));
                 var (client, server) = (new Http2Session(isServer: false), new Http2Session(isServer: true));
-                var flows = calls.Select((sizes, i) => new Flow(client, client.Open(isSecure: true)!, $"POST /a/{i} HTTP/1.1", sizes)).ToList();
-                List<(Http2Session Session, Http2Stream Stream, StringBuilder Text)> readers = [.. flows.Select(one => (client, one.Stream, new StringBuilder()))];
+                var flows =
+                    calls.Select((sizes, i) => new Flow(client, client.Open(isSecure: true)!, $"POST /a/{i} HTTP/1.1", sizes)).ToList();
+                List<(Http2Session Session, Http2Stream Stream, StringBuilder Text)> readers =
+                    [.. flows.Select(one => (client, one.Stream, new StringBuilder()))];
                 List<byte> up = [], down = [];
                 for (var step = 0; !(client.IsIdle && server.IsIdle && readers.TrueForAll(one => !one.Stream.IsReadable)); step++)
                 {
@@ -187,7 +190,8 @@ public sealed class TranslationTests
     private static string Decoded(string message)
     {
         var (chunks, body) = (new ChunkedDecoder(takesPadding: false), new StringBuilder());
-        ReadOnlySpan<byte> rest = Encoding.Latin1.GetBytes(message[(message.IndexOf(Chunked, StringComparison.Ordinal) + Chunked.Length)..]);
+        ReadOnlySpan<byte> rest =
+            Encoding.Latin1.GetBytes(message[(message.IndexOf(Chunked, StringComparison.Ordinal) + Chunked.Length)..]);
         for (int taken; chunks.Step(rest, out taken, out var start, out var length, out _) == ChunkedStep.Data; rest = rest[taken..])
             body.Append(Encoding.Latin1.GetString(rest.Slice(start, length)));
         return body + Encoding.Latin1.GetString(chunks.Trailers);

@@ -54,6 +54,8 @@ public sealed class MetricsPageTests
             "as in OpenTelemetry's HTTP conventions"),
         ("client.address server.address server.port network.protocol.version user_agent.original",
             "as in OpenTelemetry's HTTP conventions"),
+        ("rpc.system rpc.service rpc.method rpc.grpc.status_code",
+            "of a gRPC call, whose span is named after its method. Its status code is the one that stands for its gRPC code"),
     ];
 
     [Fact]
