@@ -340,8 +340,21 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
                 return await _node.PauseAsync(cancellation);
         }
 
-        if (isCommitted && _log.TermOf(index) == term) await _log.CommitAsync(index);
+        if (isCommitted && _log.TermOf(index) == term) await CommitHereAsync(index);
         return await AppliedAsync(index, term, deadline, cancellation);
+    }
+
+    private async ValueTask CommitHereAsync(long index)
+    {
+        try
+        {
+            await _log.CommitAsync(index);
+        }
+        catch (OperationLogException e)
+        {
+            throw new GroupException(
+                GroupError.Unknown, $"the group has recorded the change, but the disk of {_site.Name} has failed: {e.Message}", false, e);
+        }
     }
 
     // Not longer than it may take for a majority to be back that has gone meanwhile.

@@ -34,7 +34,7 @@ public sealed class ExplainNameTests
         """
         answer-late (error)
 
-        The service did not respond within 600 s, or failover has left it.
+        The service did not respond within 600 s or a gRPC call's deadline, or failover has left it.
 
           Status:      504
           Retry:       unsafe: the request may have been executed

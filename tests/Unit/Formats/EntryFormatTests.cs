@@ -213,7 +213,7 @@ public sealed class EntryFormatTests
     {
         Assert.NotNull(GroupEntry.Decode((byte[])[3, 9, .. Text("Site3")]));
         Assert.Null(GroupEntry.Decode((byte[])[0, 9, .. Text("Site3")]));
-        Assert.Null(GroupEntry.Decode((byte[])[14, 9, 0, .. Text("Site3")]));
+        Assert.Null(GroupEntry.Decode((byte[])[15, 9, 0, .. Text("Site3")]));
         Assert.Null(GroupEntry.Decode((byte[])[1, 12, .. Text("Site3")]));
         Assert.Null(ReplicantRecord.Decode((byte[])[1, .. Version2[1..]]));
         Assert.Null(ReplicantRecord.Decode((byte[])[7, .. Version4[1..]]));

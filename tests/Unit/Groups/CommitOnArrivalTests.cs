@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Protocol;
 
@@ -70,6 +71,18 @@ public sealed class CommitOnArrivalTests : IAsyncLifetime
         _cluster.Network.Drops = null;
         await _cluster.ProposeAsync(leader, "last");
         await _cluster.RunAsync(barrier);
+    }
+
+    [Fact]
+    public async Task A_follower_whose_disk_fails_under_its_committed_proposal_does_not_call_it_refused()
+    {
+        var (leader, follower, index) = await LeadAsync("ABC", isFar: true);
+        _cluster.Unsynced = "B";
+        var proposal = follower.ProposeAsync("next"u8.ToArray()).AsTask();
+        await _cluster.UntilAsync(() => leader.Status.CommitIndex == index, "the others have committed it");
+        await RestAsync();
+        _cluster.Log("B").Fail();
+        Assert.False((await Assert.ThrowsAsync<GroupException>(() => _cluster.RunAsync(proposal))).SurelyNotCommitted);
     }
 
     private bool Acknowledged(string site, long index) =>
