@@ -221,14 +221,14 @@ internal sealed class Call : IForClient, ITimed
         }
 
         var failure = await RelayAsync(exchange, _connection);
-        var detail = _connection.Detail;
+        var (detail, framing) = (_connection.Detail, Answer.Framing);
         if (failure == CallFailure.AnswerInvalid)
             otherwise = CallProblems.Of(failure, exchange.Origin.Service, _connection, HttpRefusal.None);
         Release();
         if (failure is CallFailure.None or CallFailure.ClientGone) return;
 
         // Part of the answer is out: the client must see that it is incomplete.
-        if (exchange.AnswerStarted) exchange.Fail(Problems.Cut(detail));
+        if (exchange.AnswerStarted) await exchange.CutAsync(Problems.Cut(detail), framing);
         else
             await exchange.RespondAsync(
                 failure == CallFailure.AnswerInvalid ? otherwise! : (otherwise ?? CallProblems.Lost()) with { Detail = detail });
@@ -345,7 +345,7 @@ internal sealed class Call : IForClient, ITimed
             }
             else
             {
-                exchange.Pump = PumpAsync(exchange, connection, body);
+                exchange.AddPump(PumpAsync(exchange, connection, body));
             }
         }
         catch (IOException e)

@@ -83,12 +83,12 @@ internal static class CallProblems
     public static Problem? Of(CallFailure failure, string service, UpstreamConnection connection, HttpRefusal bodyRefusal) => failure switch
     {
         CallFailure.None or CallFailure.ClientGone => null,
+        CallFailure.AnswerLate when connection.IsGrpc =>
+            Late($"{service} did not respond before the deadline ({Bounds.TunnelIdleTimeMaxMs / 3_600_000} h for a call without one)"),
         _ when connection.Error is LinkException link => NotForwarded(link),
         _ when connection.Error is StreamRefusedException refusal => Unreachable($"{service} did not take the call: {refusal.Message}"),
         _ when connection.Error is { } error && DiskErrors.IsOfDisk(error) => Problems.OfDisk(error),
         CallFailure.BodyRefused => BodyRefused(bodyRefusal),
-        CallFailure.AnswerLate when connection.IsGrpc =>
-            Late($"{service} did not respond before the deadline ({Bounds.TunnelIdleTimeMaxMs / 3_600_000} h for a call without one)"),
         CallFailure.AnswerLate => Late($"{service} did not respond within {Bounds.ResponseTimeMaxMs / 1000} s"),
         CallFailure.AnswerInvalid => Begun(
             "answer-invalid", "The service's response is not valid HTTP", 502, $"{service}: {connection.Detail}", Stage.Respond),

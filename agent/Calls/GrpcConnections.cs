@@ -88,19 +88,20 @@ internal sealed class GrpcConnections(ConnectAsync connect, bool isSecure, Deadl
         }
     }
 
-    /// <summary>Whether the instance responds to a new connection with its SETTINGS. The connection carries no call.</summary>
+    /// <summary>Makes a connection that carries no call, and awaits the instance's SETTINGS.</summary>
+    /// <returns>Why they did not come; null when they did.</returns>
     /// <exception cref="OperationCanceledException">The time was up.</exception>
-    public async Task<bool> RespondsAsync(CancellationToken cancellation)
+    public async Task<IOException?> ProbeAsync(CancellationToken cancellation)
     {
         try
         {
             (await ConnectAsync(asFrontProxy: false, lifeMs: 0, cancellation)).GoAway();
-            return true;
+            return null;
         }
-        catch (IOException)
+        catch (IOException e)
         {
             cancellation.ThrowIfCancellationRequested();
-            return false;
+            return e;
         }
     }
 

@@ -86,7 +86,7 @@ internal static class RequestComposition
         string[] listened = [.. parts.Services.Keys, .. parts.WithoutInstance];
         var lending = new Lending(parts.Loans);
         var siteClient = SiteClientOf(parts, users, lending);
-        var oneSite = new OneSite(siteClient, parts.Tokens);
+        var oneSite = new OneSite(siteClient, parts.Tokens, parts.Bodies);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
         var replicated = parts.Replication?.ReplicatedRequests(oneSite, siteClient, parts.Bodies);
         var fastest = new FastestReads(siteClient, parts.Workflows, static (target, lists) => new ListQuery(target, lists).Continues);

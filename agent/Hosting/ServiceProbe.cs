@@ -3,6 +3,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Hosting;
 
@@ -94,7 +95,7 @@ internal sealed class ServiceProbe(LocalService service, TimeProvider time)
     private async Task ReachAsync(bool asks, CancellationToken cancellation)
     {
         var grpc = service.Pool.Grpc;
-        if (grpc.IsSpoken && await grpc.RespondsAsync(cancellation))
+        if (grpc.IsSpoken && await grpc.ProbeAsync(cancellation) is null)
         {
             NoteResponse();
             return;
@@ -108,7 +109,9 @@ internal sealed class ServiceProbe(LocalService service, TimeProvider time)
         catch (IOException) when (grpc is { IsSecure: true, IsSpoken: false })
         {
             // A server of gRPC alone may end a handshake that offers only HTTP/1.1.
-            if (!await grpc.RespondsAsync(cancellation)) throw;
+            if (await grpc.ProbeAsync(cancellation) is not { } failure) return;
+            if (TlsOptions.IsOwnRefusal(failure)) throw failure;
+            throw;
         }
     }
 

@@ -172,7 +172,7 @@ public sealed class Exchange : ITimed, IInputOwner
     internal Deadlines Deadlines { get; }
 
     /// <summary>What reads the request's body beside the handler: nothing may follow on the connection before it has ended.</summary>
-    internal Task? Pump { get; set; }
+    internal Task? Pump { get; private set; }
 
     /// <summary>Bytes of the answer's body that were sent.</summary>
     internal long BytesSent { get; set; }
@@ -210,6 +210,9 @@ public sealed class Exchange : ITimed, IInputOwner
         if (Origin.IsHttp2 || Grpc is not null) _channel.WhenReset(NoteClientGone);
     }
 
+    /// <summary>Adds to <see cref="Pump"/>. That of an earlier try may still be reading from the client.</summary>
+    internal void AddPump(Task pump) => Pump = Pump is { IsCompleted: false } earlier ? Task.WhenAll(earlier, pump) : pump;
+
     /// <summary>A service works on the request, which belongs to no workflow, until its response has ended. From any thread.</summary>
     internal void CountUnscoped(ServiceWork work)
     {
@@ -239,7 +242,6 @@ public sealed class Exchange : ITimed, IInputOwner
         // One that another site tells of may have sent its next request already.
         if (Origin.SignedIn is null) SignedIn?.End();
         Request.Reset();
-        RequestBody.End();
     }
 
     /// <summary>What <see cref="Path"/> names in its service's profile. It is matched once.</summary>
@@ -410,7 +412,7 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>Takes an answer back of which nothing was sent, so that another can be given; false where that cannot be told.</summary>
     internal bool TryTakeBack()
     {
-        if (!_channel.TryDropUnsent()) return false;
+        if (Grpc is not null || !_channel.TryDropUnsent()) return false;
         AnswerStarted = false;
         Status = 0;
         BytesSent = 0;
@@ -440,6 +442,23 @@ public sealed class Exchange : ITimed, IInputOwner
         if (!_aborted) Failure = Placed(problem);
         if (ClientGone) return default;
         WriteProblem(Failure!);
+        return SendAsync();
+    }
+
+    /// <summary>Ends a response whose body has broken off. A gRPC call gets the reason in its trailers, behind all that has come.</summary>
+    /// <param name="framing">How that body is delimited towards the client.</param>
+    internal ValueTask CutAsync(Problem problem, BodyFraming framing)
+    {
+        if (Grpc is null || framing != BodyFraming.Chunked || ClientGone)
+        {
+            Fail(problem);
+            return default;
+        }
+
+        (Failure, _aborted) = (Placed(problem), true);
+        var (trailers, (code, message)) = (new FieldLines(), Grpc.Fail(Failure, isCut: true));
+        Proto.Http.Grpc.AddStatus(trailers, code, message);
+        BodyWriter.WriteEnd(Output, framing, trailers.Written);
         return SendAsync();
     }
 

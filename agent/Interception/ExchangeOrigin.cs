@@ -33,6 +33,9 @@ public sealed record ExchangeOrigin
     /// <summary>The client's port, 0 when it is not known: with the address it finds the owner of the socket.</summary>
     public int ClientPort { get; init; }
 
+    /// <summary>What is known of the service that owns the client's socket; null until that is asked.</summary>
+    internal KnownCaller? Caller { get; set; }
+
     /// <summary>The address to which the client has connected, as it knows it; null when it is not known.</summary>
     public IPEndPoint? Reached { get; init; }
 
@@ -48,6 +51,12 @@ public sealed record ExchangeOrigin
     /// <summary>The stream, for a request that another site's agent sent on; null for a client's.</summary>
     public InboundStream? Link { get; init; }
 }
+
+/// <summary>Which of this site's services a connection comes from.</summary>
+/// <param name="Service">Its name; null for none.</param>
+/// <param name="FirstMs">When that was first looked for.</param>
+/// <param name="LastMs">When it was last looked for.</param>
+internal sealed record KnownCaller(string? Service, long FirstMs, long LastMs);
 
 /// <summary>Carries requests out; the one step between taking a request and answering it.</summary>
 public interface IExchangeHandler

@@ -1,5 +1,6 @@
 using Cheops.Agent.Applications;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -197,9 +198,11 @@ public sealed class ServerConnection
             {
                 // It reads from this channel: nothing of the channel is given back before it has stopped.
                 _exchange.AbortClient();
-                await pump;
+                await pump.IgnoringErrors();
             }
 
+            // What the body holds is the channel's: it lets go before the channel gives its buffer back.
+            _exchange.RequestBody.End();
             await _channel.DisposeAsync();
             _exchange.End();
             if (!IsStream) _context.Counters.ConnectionClosed();

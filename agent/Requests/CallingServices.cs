@@ -18,10 +18,9 @@ internal sealed class CallingServices(string site, WorkflowTable workflows, Sock
     /// <summary>Adds what the caller tells to what a request's ids have told.</summary>
     public WorkflowMatch Complete(WorkflowMatch byIds, Exchange exchange, ServiceProfile profile)
     {
-        var origin = exchange.Origin;
-        var called = origin.Service;
-        if (byIds.Workflow is { } known && workflows.MayLearnCaller(known, called)) workflows.LearnCaller(OwnerOf(origin), called);
-        if (byIds.Kind != MatchKind.None || OwnerOf(origin) is not { } caller) return byIds;
+        var called = exchange.Origin.Service;
+        if (byIds.Workflow is { } known && workflows.MayLearnCaller(known, called)) workflows.LearnCaller(OwnerOf(exchange), called);
+        if (byIds.Kind != MatchKind.None || OwnerOf(exchange) is not { } caller) return byIds;
         var match = workflows.MatchCaller(caller, called, profile);
 
         // Client libraries ask for an API's versions without the id that their other calls have.
@@ -33,7 +32,18 @@ internal sealed class CallingServices(string site, WorkflowTable workflows, Sock
         return match;
     }
 
-    private string? OwnerOf(ExchangeOrigin origin) => owner(origin.ClientAddress, origin.ClientPort, origin.Reached);
+    // A look takes milliseconds, and a connection may carry thousands of requests a second. Its owner stays the same, but a process that
+    // has just started may not be seen at once.
+    private string? OwnerOf(Exchange exchange)
+    {
+        var (origin, now) = (exchange.Origin, exchange.Deadlines.NowMs);
+        if (origin.Caller is { } known
+            && (known.Service is not null || known.LastMs == now || known.LastMs - known.FirstMs > SocketOwners.HoldersKeptMs))
+            return known.Service;
+        var service = owner(origin.ClientAddress, origin.ClientPort, origin.Reached);
+        origin.Caller = new(service, origin.Caller?.FirstMs ?? now, now);
+        return service;
+    }
 
     private void NoteWithheld(Workflow workflow, string caller, string called)
     {

@@ -5,6 +5,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
+using Cheops.Proto;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -35,15 +36,36 @@ internal sealed class FastestReads(SiteClient siteClient, WorkflowTable workflow
         if (plan is SitePlan || head.Method is not (HttpMethod.Get or HttpMethod.Head) || request.IsStrong) return;
         if (head.Framing == BodyFraming.Chunked || head.ContentLength > 0 || exchange.SignedIn is not null) return;
         if (NeededAccess.WhyNoRead(head) is not null || request.Profile.WhyNoRead(exchange.Target) is not null) return;
-        if (ContinuedBy(exchange, request.Profile) is not null) return;
+        if (ContinuedBy(exchange, request.Profile) is null) Begin(request, default);
+    }
+
+    /// <summary>The same for a gRPC call. Only a unary read has a request that can be awaited and repeated.</summary>
+    public async ValueTask ProbeCallAsync(PlannedRequest request, Plan plan)
+    {
+        var (exchange, profile) = (request.Exchange, request.Profile);
+        if (plan is SitePlan || !profile.Grpc.IsUnary(exchange.Target) || exchange.SignedIn is not null) return;
+        if (NeededAccess.WhyNoRead(exchange.Request) is not null || profile.WhyNoRead(exchange.Target) is not null) return;
+        try
+        {
+            var message = await exchange.PeekBodyAsync(Bounds.JoinedSendSizeMax);
+            if (message.Length is > 0 and <= Bounds.JoinedSendSizeMax) Begin(request, message);
+        }
+        catch (IOException)
+        {
+            exchange.NoteClientGone();
+        }
+    }
+
+    private void Begin(in PlannedRequest request, ReadOnlyMemory<byte> body)
+    {
         foreach (var location in request.Workflow!.Scope.LocationOf(request.Service)?.FastestParts() ?? [])
         {
-            if (siteClient.Fastest.BeginProbe(request.Service, location) is { } site) _ = ProbeAsync(request, site);
+            if (siteClient.Fastest.BeginProbe(request.Service, location) is { } site) _ = ProbeAsync(request, site, body);
         }
     }
 
     // The agent sends the request to itself, since the client's exchange may be over long before the probe.
-    private async Task ProbeAsync(PlannedRequest request, string site)
+    private async Task ProbeAsync(PlannedRequest request, string site, ReadOnlyMemory<byte> body)
     {
         var exchange = request.Exchange;
         workflows.Join(request.Workflow!);
@@ -52,7 +74,10 @@ internal sealed class FastestReads(SiteClient siteClient, WorkflowTable workflow
             await using var channel = exchange.ConnectTo(new Sender(siteClient, request, site));
             using var deadline = exchange.Deadlines.Register(channel.Abort);
             deadline.Arm(FastestProbeTimeMaxMs);
-            HeadWriter.WriteRequest(channel.Output, exchange.Request, exchange.Target, new HeadEdits());
+            var framing = body.IsEmpty ? exchange.Request.Framing : BodyFraming.Chunked;
+            HeadWriter.WriteRequest(channel.Output, exchange.Request, exchange.Target, new HeadEdits(), framing, length: 0);
+            if (!body.IsEmpty) await BodyWriter.WriteAsync(channel.Output, framing, body);
+            BodyWriter.WriteEnd(channel.Output, framing, default);
             await channel.Output.FlushAsync();
             await channel.Input.ReadAsync();
         }
@@ -71,6 +96,7 @@ internal sealed class FastestReads(SiteClient siteClient, WorkflowTable workflow
     {
         public async ValueTask HandleAsync(Exchange exchange)
         {
+            GrpcPlans.Classify(exchange, request.Profile);
             new OwnedCall(await siteClient.TryAsync(request with { Exchange = exchange, IsProbe = true }, site)).Dispose();
             exchange.AbortClient();
         }

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
@@ -7,18 +8,31 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Transport;
+using Cheops.Proto;
+using Cheops.Store.Bodies;
 
 namespace Cheops.Agent.Requests;
 
 /// <summary>Carries a request out at one site: by the instance here, or by another site's agent.</summary>
-internal sealed class OneSite(SiteClient siteClient, TokenUsers tokens) : ICollaboration
+internal sealed class OneSite(SiteClient siteClient, TokenUsers tokens, IBodyStore bodies) : ICollaboration
 {
     /// <inheritdoc/>
     public ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
         var (at, isLocal) = (SitePlan)plan;
+        if (isLocal && request.IsGrpc) return CallHereAsync(request, at);
         return AnswerAsync(
             siteClient.TryAsync(request, at), isLocal ? null : request.Exchange, request.Profile, request.User is not null, at);
+    }
+
+    // Services end their connections now and then, and a call that crosses their GOAWAY is sent again. Its start is kept for that.
+    [AsyncMethodBuilder(typeof(ReusedMethodBuilder))]
+    private async ValueTask CallHereAsync(PlannedRequest request, string here)
+    {
+        await using var kept = new ReplayableBody(request.Exchange.Body, bodies, Bounds.BodyMemorySizeMax);
+        var call = await siteClient.TryAsync(request with { Kept = kept }, here);
+        kept.StopKeeping();
+        await call.AnswerClientAsync();
     }
 
     // Apart: while it waits it keeps nothing of the request, which the call has.

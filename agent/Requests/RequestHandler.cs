@@ -249,8 +249,15 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
     private async ValueTask CarryOutForUserAsync(PlannedRequest request, Plan plan)
     {
         var (user, problem) = await steps.Users.FindAsync(request.Exchange, request.Profile, plan);
-        if (problem is null && request.Workflow is { Scope.HasFastest: true }) steps.Fastest.Probe(request with { User = user }, plan);
-        if (problem is not null) await request.Exchange.RespondAsync(problem);
-        else await steps.Collaborations.RunAsync(request with { User = user }, plan);
+        if (problem is not null)
+        {
+            await request.Exchange.RespondAsync(problem);
+            return;
+        }
+
+        request = request with { User = user };
+        if (request is { Workflow.Scope.HasFastest: true, IsGrpc: true }) await steps.Fastest.ProbeCallAsync(request, plan);
+        else if (request.Workflow is { Scope.HasFastest: true }) steps.Fastest.Probe(request, plan);
+        await steps.Collaborations.RunAsync(request, plan);
     }
 }

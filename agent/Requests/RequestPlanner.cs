@@ -146,7 +146,10 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
             Origin = found.Workflow is null ? RequestOrigin.Client : RequestOrigin.Workflow,
             IsRead = exchange.Request.IsGrpcRead,
         };
-        var planned = GrpcPlans.Fit(Plan(request, found.IsInPath), exchange);
+
+        // 'only' says no more of a call than its site does.
+        var planned = Plan(request, found.IsInPath);
+        planned = GrpcPlans.Fit(planned.Plan is AllPlan { Replicas: [SitePlan one] } ? planned with { Plan = one } : planned, exchange);
         counters.Planned(planned.Plan is null ? PlanFate.Refused : PlanCounters.FateOf(planned.Plan));
         return planned;
     }

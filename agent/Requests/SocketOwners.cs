@@ -22,8 +22,8 @@ internal readonly record struct ServiceSocket(string Service, IPAddress? Address
 /// </remarks>
 internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProvider time)
 {
-    // Processes come and go as services are restarted or fork; a look at all of them takes milliseconds.
-    private static readonly TimeSpan HoldersKept = TimeSpan.FromSeconds(2);
+    /// <summary>Processes come and go as services are restarted or fork; a look at all of them takes milliseconds.</summary>
+    internal const int HoldersKeptMs = 2_000;
 
     private readonly ServiceSocket[] _services = [.. services];
     private readonly Lock _lock = new();
@@ -75,7 +75,7 @@ internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProv
     {
         lock (_lock)
         {
-            if (_looked && time.GetElapsedTime(_holdersAt) < HoldersKept) return _holders;
+            if (_looked && time.GetElapsedTime(_holdersAt).TotalMilliseconds < HoldersKeptMs) return _holders;
             _holders = Look();
             _holdersAt = time.GetTimestamp();
             _looked = true;

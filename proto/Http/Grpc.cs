@@ -104,6 +104,7 @@ public static class Grpc
         _ when isOverdue || problem.Status is 408 or 504 => GrpcCode.DeadlineExceeded,
         502 or 503 => problem.RetrySafe || onlyReads ? GrpcCode.Unavailable : GrpcCode.Unknown,
         500 => GrpcCode.Internal,
+        507 when problem.RetrySafe || onlyReads => GrpcCode.ResourceExhausted,
         _ => problem.RetrySafe ? GrpcCode.FailedPrecondition : GrpcCode.Unknown,
     };
 

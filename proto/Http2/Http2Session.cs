@@ -21,6 +21,12 @@ public sealed class Http2Session
     /// <summary>Most bytes that may wait to be sent. Streams stop far below it, so only a peer that reads nothing gets there.</summary>
     internal const int OutputSizeMax = 512 * 1024;
 
+    /// <summary>
+    /// After so many resets a client opens no further stream, and its open ones stay below the 1,000 resets at which nghttp2 ends a
+    /// connection. Some clients' cancellations would otherwise end the calls of others.
+    /// </summary>
+    internal const int ResetCountMax = 500;
+
     private static readonly StreamFailure Responded = new("the response has ended");
     private static readonly StreamFailure Aborted = new("the stream was aborted");
 
@@ -65,7 +71,7 @@ public sealed class Http2Session
 
     /// <summary>Whether <see cref="Open"/> gives a stream. Many clients share a connection, and none may hold up another.</summary>
     public bool TakesStreams => !_events.IsGoingAway && _streams.Count < Math.Min(_streams.PeerCountMax, StreamTable.UnreadCountMax)
-        && _streams.LastId + (2L * (_streams.Count + 1)) <= int.MaxValue;
+        && _streams.ResetCount < ResetCountMax && _streams.LastId + (2L * (_streams.Count + 1)) <= int.MaxValue;
 
     /// <summary>Whether no stream is open.</summary>
     public bool IsIdle => _streams.Count == 0;

@@ -17,6 +17,7 @@ internal struct IncomingMessage
     private ByteQueue _data;
     private ByteQueue _tail;
     private bool _isChunked;
+    private bool _isResponse;
 
     // What content-length still promises; -1 without one.
     private long _left;
@@ -58,7 +59,7 @@ internal struct IncomingMessage
         _text.Write("HTTP/1.1 000 \r\n"u8);
         SetStatus(block.Status);
         block.WriteFields(ref _text);
-        (HasHead, _left) = (true, block.ContentLength);
+        (HasHead, _isResponse, _left) = (true, true, block.ContentLength);
         if (isEnd || block.Status is 204 or 304)
         {
             NoteGrpcStatus(block.GrpcStatus);
@@ -112,7 +113,10 @@ internal struct IncomingMessage
     public string? End()
     {
         if (_left > 0) return "the body is shorter than content-length";
-        if (IsHeld) EndHead(_text.Span.StartsWith("HTTP/"u8) ? 0 : null);
+
+        // A response keeps its two frames: one alone must have a status.
+        if (IsHeld && _isResponse) BeginChunks();
+        else if (IsHeld) EndHead(null);
         if (_isChunked) _tail.Write("0\r\n\r\n"u8);
         IsEnded = true;
         return null;

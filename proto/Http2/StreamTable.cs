@@ -23,7 +23,6 @@ internal sealed class StreamTable(FrameWriter frames)
 
     // A ring of the streams that this side has reset last. The peer may have sent frames for them meanwhile.
     private int[]? _reset;
-    private int _nextReset;
     private int _receiveWindow = Http2Session.StreamWindowSize;
     private int _unread;
 
@@ -31,6 +30,9 @@ internal sealed class StreamTable(FrameWriter frames)
 
     /// <summary>The bytes of all open requests' heads.</summary>
     public int HeadSizes { get; private set; }
+
+    /// <summary>How many streams this side has reset.</summary>
+    public long ResetCount { get; private set; }
 
     /// <summary>The highest id that was used.</summary>
     public int LastId { get; set; }
@@ -118,8 +120,7 @@ internal sealed class StreamTable(FrameWriter frames)
     public void WriteReset(int id, Http2Error error)
     {
         frames.WriteReset(id, error);
-        (_reset ??= new int[Http2Session.StreamCountMax])[_nextReset] = id;
-        _nextReset = (_nextReset + 1) % _reset.Length;
+        (_reset ??= new int[Http2Session.StreamCountMax])[ResetCount++ % _reset.Length] = id;
     }
 
     public bool WasReset(int id) => _reset.AsSpan().Contains(id);

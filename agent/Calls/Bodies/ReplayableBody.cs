@@ -21,7 +21,6 @@ internal sealed class ReplayableBody : IAsyncDisposable
     private readonly Lock _gate = new();
     private Task<ReadOnlyMemory<byte>>? _fetch;
     private Reader? _current;
-    private bool _ended;
     private bool _isLast;
     private bool _isDisposed;
     private int _spoolUsers = 1;
@@ -67,28 +66,27 @@ internal sealed class ReplayableBody : IAsyncDisposable
         return LeaveSpoolAsync();
     }
 
-    // Only one read from the client is under way at a time, whichever reader began it. A reader begins one only when it has all that is
-    // spooled, since the piece may be kept nowhere else; null tells it to replay first.
+    // The piece that begins at an offset; null when that is to be replayed. Only one read from the client is under way at a time,
+    // whichever reader began it, and its piece stays valid until the next.
     private Task<ReadOnlyMemory<byte>>? FetchAsync(Reader reader, long offset, out long fetchedAt)
     {
         lock (_gate)
         {
             if (reader != _current) throw new BodyAbandonedException();
-            if (_fetch is not { IsCompleted: false })
-            {
-                _fetchedAt = _spool.Length;
-                _fetch = offset < _fetchedAt ? null : FetchCoreAsync(isKept: !_isLast);
-            }
-
+            if (offset > _fetchedAt && _fetch is { IsCompletedSuccessfully: true } && offset == _fetchedAt + _fetch.Result.Length)
+                (_fetchedAt, _fetch) = (offset, null);
             fetchedAt = _fetchedAt;
-            return offset < _fetchedAt ? null : _fetch;
+            if (offset < _spool.Length) return null;
+
+            // An earlier reader has gone on after the spool had stopped.
+            if (offset < _fetchedAt) throw NotKept ?? new IOException("the body was not kept");
+            return _fetch ??= FetchCoreAsync(isKept: !_isLast);
         }
     }
 
     private async Task<ReadOnlyMemory<byte>> FetchCoreAsync(bool isKept)
     {
         var piece = await _client.ReadAsync();
-        if (piece.IsEmpty) _ended = true;
         if (piece.IsEmpty || NotKept is not null || !isKept || !TryUseSpool()) return piece;
         try
         {
@@ -135,22 +133,19 @@ internal sealed class ReplayableBody : IAsyncDisposable
 
         public override async ValueTask<ReadOnlyMemory<byte>> ReadAsync()
         {
-            if (_abandoned) throw new BodyAbandonedException();
-            if (_offset < body._spool.Length) return await ReplayAsync();
-            if (body._ended)
+            while (body.FetchAsync(this, _offset, out var fetchedAt) is { } fetch)
             {
-                Finish();
-                return default;
+                var piece = await fetch;
+                if (_abandoned) throw new BodyAbandonedException();
+
+                // The piece of an earlier reader's fetch may have been spooled and replayed before that fetch has ended.
+                if (fetchedAt < _offset) continue;
+                if (piece.IsEmpty) Finish();
+                _offset += piece.Length;
+                return piece;
             }
 
-            // A fetch that an earlier reader began may have been spooled just now, and even replayed.
-            if (body.FetchAsync(this, _offset, out var fetchedAt) is not { } fetch) return await ReplayAsync();
-            var piece = await fetch;
-            if (_abandoned) throw new BodyAbandonedException();
-            if (fetchedAt < _offset) return await ReadAsync();
-            if (piece.IsEmpty) Finish();
-            _offset = body._spool.Length;
-            return piece;
+            return await ReplayAsync();
         }
 
         private async ValueTask<ReadOnlyMemory<byte>> ReplayAsync()

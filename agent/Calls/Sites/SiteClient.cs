@@ -10,6 +10,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Support;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
+using Cheops.Agent.Transport.Http2;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -31,6 +32,9 @@ internal sealed class SiteClient(
     string site, FrozenDictionary<string, LocalService> services, IMesh mesh, WorkflowTable workflows, CallCounters counters,
     IdTranslation? ids, Lending lending)
 {
+    /// <summary>How often a gRPC call is sent again that the service has not taken. Under load it may meet the next GOAWAY too.</summary>
+    private const int RefusedResendsMax = 8;
+
     private readonly HeadPreparation _preparation = new(new Passages(site, services.Keys));
 
     /// <summary>The services for which this site has listeners and no instance.</summary>
@@ -116,7 +120,7 @@ internal sealed class SiteClient(
     {
         var call = await TryAtAsync(request, at);
         var (grpc, time) = (request.Exchange.Grpc!, Fastest.TimeOf(request.Service, at));
-        var isGivenUp = call.Problem is null or { Kind: CallProblems.NotAllowedKind };
+        var isGivenUp = call.Problem is null || (call.Problem.Kind == CallProblems.NotAllowedKind && !request.IsProbe);
         if (call.Health is { Kind: AttemptKind.Answered, Status: < 500 })
         {
             if (grpc.SentAt is { } sentAt) time.End(sentAt, call.Health);
@@ -276,12 +280,12 @@ internal sealed class SiteClient(
 
         var sent = service.Sent ??= counters.Sent(service.Name, "");
         var begun = sent.Begin();
-        for (var retried = false; ; retried = true)
+        for (var resends = 0; ; resends++)
         {
             UpstreamConnection connection;
             try
             {
-                connection = await service.Pool.AcquireAsync(request, asFrontProxy, fresh: retried);
+                connection = await service.Pool.AcquireAsync(request, asFrontProxy, fresh: resends > 0);
             }
             catch (IOException e)
             {
@@ -305,7 +309,7 @@ internal sealed class SiteClient(
                 return call;
             }
 
-            var again = !retried && whyLeft is null && MayResend(request, failure, connection, body);
+            var again = whyLeft is null && MayResend(request, failure, connection, body, resends);
             Conclude(call, failure, service.Name, whyLeft);
             if (!again)
             {
@@ -326,11 +330,13 @@ internal sealed class SiteClient(
         if (!request.IsProbe) lending.AnsweredHere(request, response);
     }
 
-    // A service may close an idle connection just when a request is on its way. A request that may be repeated is sent again then,
-    // and its client hears of no failure.
-    private static bool MayResend(in PlannedRequest request, CallFailure failure, UpstreamConnection connection, BodySource body) =>
-        failure == CallFailure.ClosedBeforeAnswer && connection.IsReused
-        && (request.Exchange.Request.IsIdempotent || request.Question is not null) && !body.IsTouched;
+    // A service may close a connection just when a request is on its way. A request that may be repeated is sent again then, and its
+    // client hears of no failure. HTTP/2 tells which calls it has not taken, and any of those may be.
+    private static bool MayResend(
+        in PlannedRequest request, CallFailure failure, UpstreamConnection connection, BodySource body, int resends) =>
+        failure == CallFailure.ClosedBeforeAnswer && !body.IsTouched && (connection.Error is StreamRefusedException
+            ? request.Kept is not null && resends < RefusedResendsMax
+            : resends == 0 && connection.IsReused && (request.Exchange.Request.IsIdempotent || request.Question is not null));
 
     // A service's own call within another site's workflow has a user of this site.
     private UserIdentity AssertedHere(in PlannedRequest request) => request.Exchange.Origin.Link is { } link

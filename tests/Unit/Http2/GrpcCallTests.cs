@@ -65,14 +65,85 @@ public sealed class GrpcCallTests : GrpcSites
         Assert.Equal((true, false), (call.HasHead, call.IsEnded));
     }
 
-    [Fact]
-    public async Task A_stream_that_the_service_refuses_was_not_executed()
+    [Theory]
+    [InlineData("Site1", "Site1")]
+    [InlineData("only(Site2)", "Site2")]
+    [InlineData(Both, "Site1")]
+    public async Task A_call_that_crosses_GOAWAY_is_sent_to_the_same_service_again(string scope, string site)
     {
-        var (alone, either) = (await CallAsync("Pay", "Site1"), await CallAsync("Pay", Both));
-        foreach (var served in First.Calls) served.Refuse();
+        await Sites.WithTimeAsync(ReplicateAsync());
+        await CallAsync("Pay", site);
+        At(site).Connections[0].Session.GoAway();
+        var call = await CallAsync("Pay", scope);
+        await DoAsync(At(site).Calls[1].EndAsync(GrpcCode.Ok));
+        Assert.Equal((GrpcCode.Ok, "tea", 2), (call.Code, At(site).Calls[1].Data, At(site).Connections.Count));
+        Assert.Equal(2, First.Calls.Count + Second.Calls.Count);
+    }
+
+    [Theory]
+    [InlineData("Site1", 1, 9, GrpcCode.Unavailable)]
+    [InlineData("Site1", 300_000, 1, GrpcCode.Unavailable)]
+    [InlineData(Both, 1, 9, GrpcCode.Ok)]
+    public async Task A_call_that_is_refused_too_often_or_too_late_was_not_executed(string scope, int size, int tries, GrpcCode code)
+    {
+        var call = await CallAsync("Pay", scope, ends: false);
+        await DoAsync(call.SayAsync(new string('x', size)));
+        for (var i = 0; i < First.Calls.Count; i++)
+        {
+            First.Calls[i].Refuse();
+            await SimulatedTime.IdleAsync();
+        }
+
+        foreach (var served in Second.Calls) await DoAsync(served.EndAsync(GrpcCode.Ok));
+        Assert.Equal((tries, code), (First.Calls.Count, call.Code));
+    }
+
+    [Fact]
+    public async Task Many_cancellations_are_spread_over_a_services_connections()
+    {
+        for (var i = 0; i <= Proto.Http2.Http2Session.ResetCountMax; i++)
+        {
+            // The test's client keeps to the same bound.
+            if (i == 300) await InitializeAsync();
+            (await CallAsync("Watch", "")).Reset();
+        }
+
+        Assert.Equal(2, First.Connections.Count);
+    }
+
+    [Fact]
+    public async Task An_upload_that_is_cancelled_while_another_site_takes_no_more_frees_its_stream()
+    {
+        Second.IsDeaf = true;
+        var call = await CallAsync("Upload", "Site2 ; Site1", ends: false);
+        _ = call.SayAsync(new string('x', 3_000_000));
         await SimulatedTime.IdleAsync();
-        await DoAsync(Assert.Single(Second.Calls).EndAsync(GrpcCode.Ok));
-        Assert.Equal((GrpcCode.Unavailable, GrpcCode.Ok), (alone.Code, either.Code));
+        call.Reset();
+        await SimulatedTime.IdleAsync();
+        Assert.Equal(0, Slots.Taken);
+        Second.Crash(staysDown: true);
+    }
+
+    [Fact]
+    public async Task Fastest_returns_to_a_site_whose_reads_are_quick_again()
+    {
+        var (quick, isOver) = (Second, new HashSet<GrpcEnd>());
+        for (var i = 0; i < 200; i++)
+        {
+            if (i == 20) quick = First;
+            await CallAsync("GetPrice", "fastest(Site1, Site2)");
+            await EndAfterAsync(quick, 10);
+            await EndAfterAsync(quick == First ? Second : First, quick == First ? 90 : 290);
+        }
+
+        Assert.InRange(First.Calls.Count, 100, 200);
+        Assert.All(First.Calls.Concat(Second.Calls), served => Assert.Equal("tea", served.Data));
+
+        async Task EndAfterAsync(GrpcService service, int ms)
+        {
+            await PassAsync(ms);
+            foreach (var served in service.Calls.Where(isOver.Add).ToArray()) await DoAsync(served.EndAsync(GrpcCode.Ok));
+        }
     }
 
     [Theory]
@@ -89,6 +160,7 @@ public sealed class GrpcCallTests : GrpcSites
         At(site).Crash(staysDown: true);
         await SimulatedTime.IdleAsync();
         Assert.Equal(code, call.Code);
+        Assert.StartsWith($"Cheops at {site}:", call["grpc-message"]);
         Assert.Equal(GrpcCode.Unavailable, (await CallAsync(method, site)).Code);
     }
 

@@ -150,9 +150,9 @@ internal sealed class GrpcService(Deadlines deadlines)
 
 internal sealed class AnySlots : IStreamSlots
 {
-    public bool TryTake() => true;
+    public int Taken { get; private set; }
 
-    public void GiveBack()
-    {
-    }
+    public bool TryTake() => ++Taken > 0;
+
+    public void GiveBack() => Taken--;
 }

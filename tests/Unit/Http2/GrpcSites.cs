@@ -26,6 +26,8 @@ public abstract class GrpcSites : IAsyncLifetime
 
     private protected MemoryBodyStore Bodies { get; } = new();
 
+    private protected AnySlots Slots { get; } = new();
+
     private protected SimulatedSites Sites { get; }
 
     private protected GrpcService First { get; }
@@ -36,7 +38,8 @@ public abstract class GrpcSites : IAsyncLifetime
 
     public Task InitializeAsync()
     {
-        Client = new Http2Connection(Sites["Site1"].ConnectByHttp2("shop", new AnySlots()), _deadlines, serve: null);
+        Client?.GoAway();
+        Client = new Http2Connection(Sites["Site1"].ConnectByHttp2("shop", Slots), _deadlines, serve: null);
         _ = Client.RunAsync();
         return SimulatedTime.IdleAsync();
     }
@@ -46,7 +49,7 @@ public abstract class GrpcSites : IAsyncLifetime
         Client.Break("the test is over");
         await SimulatedTime.IdleAsync();
         Assert.Empty(Sites["Site1"].Errors.Concat(Sites["Site2"].Errors));
-        Assert.Equal(0, Bodies.UsedBytes);
+        Assert.Equal((0, 0), (Bodies.UsedBytes, Slots.Taken));
         await Sites.DisposeAsync();
         _deadlines.Dispose();
     }

@@ -112,6 +112,15 @@ public sealed class TranslationTests
     }
 
     [Fact]
+    public void A_response_that_ends_without_a_status_keeps_its_two_frames()
+    {
+        var call = _client.Call();
+        _client.Send(Headers(1, false, Response), Data(1, true, ""));
+        _server.Write(_server.Send(Headers(1, true, Call)), _client.Read(call));
+        Assert.Equal([(HeadersType, false), (DataType, true)], _server.Sent().Select(frame => (frame.Type, frame.EndsStream)));
+    }
+
+    [Fact]
     public void A_call_that_ends_before_its_request_tells_the_client_to_stop_and_takes_what_was_under_way()
     {
         _server.Write(_server.Send(Headers(1, false, Call)), "HTTP/1.1 403 No\r\ngrpc-status: 7\r\nContent-Length: 0\r\n\r\n");
