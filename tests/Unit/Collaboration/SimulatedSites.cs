@@ -190,8 +190,11 @@ internal sealed class SimulatedSites : IAsyncDisposable
                     all.Time, () => new WorkflowId((UInt128)(ulong)Interlocked.Increment(ref all._workflows) << 64 | 7), profiles),
                 Bodies = all.Bodies,
                 Tokens = tokens,
-                Owner = static (address, _, _) =>
-                    address.StartsWith(OfService, StringComparison.Ordinal) ? address[OfService.Length..] : null,
+                Owner = (address, _, _) =>
+                {
+                    OwnerLooks++;
+                    return address.StartsWith(OfService, StringComparison.Ordinal) ? address[OfService.Length..] : null;
+                },
                 DefaultScopes = _ => DefaultScopes,
                 FailOverAfter = _ => FailOverAfter,
             };
@@ -212,6 +215,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         }
 
         public TimeSpan? FailOverAfter { get; set; }
+
+        /// <summary>How often it has looked for the owner of a client's socket.</summary>
+        public int OwnerLooks { get; private set; }
 
         /// <summary>The services of sites that are not heard.</summary>
         public SiteKeys SiteServices { get; } = SiteKeys.InMemory();
@@ -403,7 +409,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
         public Channel ConnectByHttp2(string service, IStreamSlots slots)
         {
             var (client, server) = MemoryTransport.Pair();
-            var origin = new ExchangeOrigin { Service = service, Scheme = "http", ClientAddress = "192.0.2.1" };
+            var origin = new ExchangeOrigin { Service = service, Scheme = "http", ClientAddress = "192.0.2.1", ClientPort = 1 };
             _ = new ServerConnection(server, origin, Context() with { Handler = new Latest(this) }) { Streams = slots }.RunAsync();
             return client;
         }

@@ -99,6 +99,20 @@ public sealed class GrpcCallTests : GrpcSites
     }
 
     [Fact]
+    public async Task While_a_scoped_stream_is_open_a_connections_owner_is_not_looked_for_with_each_call()
+    {
+        await CallAsync("Watch", "Site1");
+        for (var i = 0; i < 200; i++)
+        {
+            await CallAsync("Pay", "");
+            await DoAsync(First.Calls[^1].EndAsync(GrpcCode.Ok));
+            await PassAsync(50);
+        }
+
+        Assert.InRange(Sites["Site1"].OwnerLooks, 2, 10);
+    }
+
+    [Fact]
     public async Task Many_cancellations_are_spread_over_a_services_connections()
     {
         for (var i = 0; i <= Proto.Http2.Http2Session.ResetCountMax; i++)
