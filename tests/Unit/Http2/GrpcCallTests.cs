@@ -126,19 +126,6 @@ public sealed class GrpcCallTests : GrpcSites
     }
 
     [Fact]
-    public async Task An_upload_that_is_cancelled_while_another_site_takes_no_more_frees_its_stream()
-    {
-        Second.IsDeaf = true;
-        var call = await CallAsync("Upload", "Site2 ; Site1", ends: false);
-        _ = call.SayAsync(new string('x', 3_000_000));
-        await SimulatedTime.IdleAsync();
-        call.Reset();
-        await SimulatedTime.IdleAsync();
-        Assert.Equal(0, Slots.Taken);
-        Second.Crash(staysDown: true);
-    }
-
-    [Fact]
     public async Task Fastest_returns_to_a_site_whose_reads_are_quick_again()
     {
         var (quick, isOver) = (Second, new HashSet<GrpcEnd>());

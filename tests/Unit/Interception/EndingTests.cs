@@ -163,4 +163,21 @@ public sealed class EndingRaceTests
             return exchange.RespondAsync(200, "text/plain", "done"u8.ToArray());
         }
     }
+
+    [Fact]
+    public async Task A_connection_that_breaks_while_a_piece_of_its_body_is_held_is_freed()
+    {
+        await using var rig = new Rig(new HoldsAPiece());
+        await rig.Connect().SendAsync("POST / HTTP/1.1\r\nHost: shop\r\nContent-Length: 9\r\n\r\nsome");
+        await SimulatedTime.SettleAsync(() => rig.Counters.Connections == 0, "the connection has ended");
+    }
+
+    private sealed class HoldsAPiece : IExchangeHandler
+    {
+        public async ValueTask HandleAsync(Exchange exchange)
+        {
+            await exchange.Body.ReadAsync();
+            exchange.AbortClient();
+        }
+    }
 }
