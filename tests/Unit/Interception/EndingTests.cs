@@ -118,6 +118,23 @@ public sealed class EndingTests
             exchange.ResponseEdits.Added.Add("Warning"u8, "299 - \"late\"");
         }
     }
+
+    [Fact]
+    public async Task A_connection_that_breaks_while_a_piece_of_its_body_is_held_is_freed()
+    {
+        await using var rig = new Rig(new HoldsAPiece());
+        await rig.Connect().SendAsync("POST / HTTP/1.1\r\nHost: shop\r\nContent-Length: 9\r\n\r\nsome");
+        await SimulatedTime.SettleAsync(() => rig.Counters.Connections == 0, "the connection has ended");
+    }
+
+    private sealed class HoldsAPiece : IExchangeHandler
+    {
+        public async ValueTask HandleAsync(Exchange exchange)
+        {
+            await exchange.Body.ReadAsync();
+            exchange.AbortClient();
+        }
+    }
 }
 
 /// <summary>A drain and a request that race on real threads. No time passes, and either may win.</summary>
@@ -161,23 +178,6 @@ public sealed class EndingRaceTests
         {
             Count++;
             return exchange.RespondAsync(200, "text/plain", "done"u8.ToArray());
-        }
-    }
-
-    [Fact]
-    public async Task A_connection_that_breaks_while_a_piece_of_its_body_is_held_is_freed()
-    {
-        await using var rig = new Rig(new HoldsAPiece());
-        await rig.Connect().SendAsync("POST / HTTP/1.1\r\nHost: shop\r\nContent-Length: 9\r\n\r\nsome");
-        await SimulatedTime.SettleAsync(() => rig.Counters.Connections == 0, "the connection has ended");
-    }
-
-    private sealed class HoldsAPiece : IExchangeHandler
-    {
-        public async ValueTask HandleAsync(Exchange exchange)
-        {
-            await exchange.Body.ReadAsync();
-            exchange.AbortClient();
         }
     }
 }
