@@ -104,6 +104,9 @@ internal sealed class HeaderBlock : IFieldSink
     /// <summary>Why the block is not a trailer section; null when it is one.</summary>
     public string? WhyNoTrailers() => Malformed ?? (_hasPseudo ? "a trailer section has a pseudo-header" : null);
 
+    /// <summary>Whether <see cref="WriteFields"/> writes anything.</summary>
+    public bool HasFields => _lines.Length + _cookies.Length > 0;
+
     /// <summary>Writes a request's first line and its fields, but none that frames the body.</summary>
     public void WriteRequest(ref ByteQueue text)
     {

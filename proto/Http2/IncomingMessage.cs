@@ -30,10 +30,13 @@ internal struct IncomingMessage
     /// <summary>Whether the peer has ended its direction.</summary>
     public bool IsEnded { get; private set; }
 
-    public readonly bool IsReadable => !IsHeld && _text.Length + _data.Length + _tail.Length > 0;
+    public readonly bool IsReadable => !IsHeld && _text.Length + ReadableData + _tail.Length > 0;
 
     /// <summary>How many bytes of DATA frames wait to be read.</summary>
     public readonly int Unread => _data.Length;
+
+    // The last byte of a body with a length waits for the end of the stream: a service executes a request that looks complete.
+    private readonly int ReadableData => _data.Length > 0 && _left == 0 && !_isChunked && !IsEnded ? _data.Length - 1 : _data.Length;
 
     public string? BeginRequest(HeaderBlock block, bool isEnd)
     {
@@ -94,13 +97,14 @@ internal struct IncomingMessage
         return null;
     }
 
-    /// <summary>Ends the message with trailers. Those of a body with a length are dropped, as RFC 9110 6.5.1 allows.</summary>
+    /// <summary>Ends the message with trailers. HTTP/1.1 has no place for them after a body with a length.</summary>
     public string? End(HeaderBlock trailers)
     {
         if (trailers.WhyNoTrailers() is { } reason) return reason;
         if (_left > 0) return End();
         if (IsHeld) NoteGrpcStatus(trailers.GrpcStatus);
         ReleaseHead();
+        if (!_isChunked && trailers.HasFields) return "trailers follow a body with content-length, and no 'trailer' header announces them";
         IsEnded = true;
         if (!_isChunked) return null;
         _tail.Write("0\r\n"u8);
@@ -130,7 +134,7 @@ internal struct IncomingMessage
         var room = to.Length - written;
         if (!_isChunked)
         {
-            dataSize = _data.Read(to[written..]);
+            dataSize = _data.Read(to.Slice(written, Math.Min(room, ReadableData)));
             return written + dataSize;
         }
 

@@ -47,6 +47,27 @@ public sealed class TranslationTests
         Assert.Equal([(1, Http2Error.ProtocolError)], _server.Errors());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_body_with_a_length_stays_incomplete_when_unannounced_trailers_or_more_data_follow(bool isTrailers)
+    {
+        var stream = _server.Send(Headers(1, false, [.. Post, "content-length: 3"]), Data(1, false, "abc"));
+        Assert.EndsWith("Content-Length: 3\r\n\r\nab", _server.Read(stream));
+        _server.Send(isTrailers ? Headers(1, true, "sum: 7") : Data(1, true, "d"));
+        Assert.Equal("", _server.Read(stream));
+        Assert.Equal([(1, Http2Error.ProtocolError)], _server.Errors());
+    }
+
+    [Fact]
+    public void The_last_byte_of_a_body_with_a_length_follows_the_end_of_its_stream()
+    {
+        var stream = _server.Send(Headers(1, false, [.. Post, "content-length: 3"]), Data(1, false, "abc"));
+        Assert.EndsWith("\r\n\r\nab", _server.Read(stream));
+        Assert.Equal("c", _server.Read(_server.Send(Data(1, true, ""))));
+        Assert.Empty(_server.Errors());
+    }
+
     [Fact]
     public void Cookies_are_joined_and_white_space_is_trimmed() => Assert.Equal(
         "GET / HTTP/1.1\r\nHost: shop\r\na: b\r\ncookie: x=1; y=2\r\n\r\n",
