@@ -239,7 +239,7 @@ internal sealed class Http2Connection : IBatchedSender, ITimed
         _stall.Disarm();
     }
 
-    // True with no frames when the output is to be ended; false when sending is over for now.
+    // True with no frames when the output is to be ended; false when nothing is left to send.
     private bool TakeOutput(out ArraySegment<byte> frames)
     {
         lock (Gate)
