@@ -252,6 +252,24 @@ public sealed class FasterOperationLog : IOperationLog
     }
 
     /// <inheritdoc/>
+    public LogRecord ReadDurable(long position)
+    {
+        if (position < Begin || position >= DurableUntil) throw NoRecord(position);
+        try
+        {
+            if (StoredRecord.Read(_files, _options, position) is { } record) return record;
+        }
+        catch (Exception e) when (e is IOException or ObjectDisposedException)
+        {
+            throw new OperationLogException(OperationLogError.Failed, $"the record at position {position} cannot be read: {e.Message}", e);
+        }
+
+        if (position < Begin) throw NoRecord(position);
+        DamageFound?.Invoke();
+        throw new OperationLogException(OperationLogError.Damaged, $"the record at position {position} is damaged");
+    }
+
+    /// <inheritdoc/>
     public async ValueTask TruncateAsync(long position, CancellationToken cancellation = default)
     {
         if (position <= Begin) return;

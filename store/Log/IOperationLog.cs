@@ -9,7 +9,7 @@ namespace Cheops.Store.Log;
 /// </summary>
 /// <remarks>
 /// A position is the place of a record; positions grow, and stay what they are for as long as the record is kept. Safe for
-/// use by many at once; nothing blocks the calling thread.
+/// use by many at once; nothing but <see cref="ReadDurable"/> blocks the calling thread.
 /// </remarks>
 public interface IOperationLog : IAsyncDisposable
 {
@@ -65,6 +65,10 @@ public interface IOperationLog : IAsyncDisposable
     /// <summary>Reads a record, waiting until it is durable.</summary>
     /// <exception cref="OperationLogException">There is no record at this position, or it is damaged.</exception>
     ValueTask<LogRecord> ReadAsync(long position, CancellationToken cancellation = default);
+
+    /// <summary>Reads a durable record, for a caller that cannot wait otherwise. It blocks for the time of the read.</summary>
+    /// <exception cref="OperationLogException">There is no durable record at this position, or it is damaged.</exception>
+    LogRecord ReadDurable(long position);
 
     /// <summary>
     /// Lets go of all records before <paramref name="position"/>; completes when that is durable. Disk is given back in

@@ -36,13 +36,15 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
     public DiskState DiskState =>
         _failure is not null || opened.Device.WriteFailure is not null ? DiskState.Failed : _isFull ? DiskState.Full : DiskState.Working;
 
-    /// <summary>Writes a value.</summary>
+    /// <summary>Writes a value, unless the key has it already.</summary>
     public void Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var hash = opened.Hash.Of(key);
         lock (_gate)
         {
             var before = Prepare(key, hash);
+            if (before.IsThere && before.Value.SequenceEqual(value)) return;
+
             var number = before.IsThere ? before.Number : _numbers.Take();
             Write(key, number, TableRecordKind.There, value, before, hash);
             GrowIndex();
@@ -98,7 +100,10 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         {
             ThrowIfFailed();
             var (begin, tail) = (_store.Log.BeginAddress, _store.Log.TailAddress);
-            if (tail - begin < (2 * _now.LiveSize) + (2 * options.SegmentSize)) return false;
+            if (tail - (begin & -options.SegmentSize) < (2 * _now.LiveSize) + options.SegmentSize + options.PageSize) return false;
+
+            // Only what has left memory is moved, and no later checkpoint may come.
+            if (_store.Log.SafeReadOnlyAddress < (begin & -options.SegmentSize) + options.SegmentSize) Flush();
             try
             {
                 return Compact(begin, options.SegmentSize);

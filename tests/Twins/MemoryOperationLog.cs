@@ -181,9 +181,15 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
     {
         if (position < Begin) throw NoRecord(position);
         await WaitDurableAsync(position, cancellation);
+        return ReadDurable(position);
+    }
+
+    /// <inheritdoc/>
+    public LogRecord ReadDurable(long position)
+    {
         lock (_gate)
         {
-            return _records.TryGetValue(position, out var record) ? record : throw NoRecord(position);
+            return position < DurableUntil && _records.TryGetValue(position, out var record) ? record : throw NoRecord(position);
         }
     }
 

@@ -10,9 +10,16 @@ internal sealed class SegmentDevice : StorageDeviceBase
 {
     private const uint IOError = 5; // EIO: FASTER wants a number
 
+    /// <summary>Bytes of a write up to which the journal of the file system costs more than writing its blocks twice.</summary>
+    private const int SmallWriteSizeMax = 8 * 1024;
+
+    /// <summary>Bytes behind the log's end that are written ahead of small appends.</summary>
+    private const int PreparedSize = 64 * 1024;
+
     private readonly ISegmentFiles _files;
     private readonly Queue<Action> _work = new();
     private bool _isEnding;
+    private long _preparedUntil;
     private readonly Thread _thread;
 
     public SegmentDevice(ISegmentFiles files)
@@ -49,8 +56,10 @@ internal sealed class SegmentDevice : StorageDeviceBase
             try
             {
                 var position = (segmentId * SegmentSize) + (long)destinationAddress;
-                var size = (int)Math.Min(numBytesToWrite, CompleteUntil() - position);
+                var complete = CompleteUntil();
+                var size = (int)Math.Min(numBytesToWrite, complete - position);
                 _files.Write(segmentId, (long)destinationAddress, new ReadOnlySpan<byte>((void*)sourceAddress, size));
+                if (size <= SmallWriteSizeMax && position + size == complete) PrepareBlocks(segmentId, complete);
             }
             catch (Exception e)
             {
@@ -61,6 +70,18 @@ internal sealed class SegmentDevice : StorageDeviceBase
 
             callback(0, numBytesToWrite, context);
         });
+
+    // The first write to an allocated block changes the file's extents, so its sync also commits the file system's journal: several blocks
+    // for one. Zeros that are written behind the log's end, where zeros are anyway, pay that once for many small appends.
+    private void PrepareBlocks(int segment, long end)
+    {
+        var begin = segment * SegmentSize;
+        var (from, until) = (Math.Max(end, _preparedUntil), Math.Min(end + PreparedSize, begin + SegmentSize));
+        if (from >= Math.Min(end + SmallWriteSizeMax, until)) return;
+
+        _files.Write(segment, from - begin, new byte[until - from]);
+        _preparedUntil = until;
+    }
 
     // Reads do not wait behind writes, nor on the thread that asks.
     public override unsafe void ReadAsync(

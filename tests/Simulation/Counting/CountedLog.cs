@@ -39,6 +39,8 @@ internal sealed class CountedLog(TimeProvider time, TimeSpan syncTime) : IOperat
     public ValueTask<LogRecord> ReadAsync(long position, CancellationToken cancellation = default) =>
         _log.ReadAsync(Want(position), cancellation);
 
+    public LogRecord ReadDurable(long position) => _log.ReadDurable(position);
+
     public ValueTask TruncateAsync(long position, CancellationToken cancellation = default) => _log.TruncateAsync(position, cancellation);
 
     public ValueTask DisposeAsync() => _log.DisposeAsync();

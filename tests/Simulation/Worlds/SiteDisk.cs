@@ -261,6 +261,8 @@ internal sealed class SiteDisk(World world, Random chance, DiskCondition conditi
         public ValueTask<LogRecord> ReadAsync(long position, CancellationToken cancellation = default) =>
             inner.ReadAsync(position, cancellation);
 
+        public LogRecord ReadDurable(long position) => inner.ReadDurable(position);
+
         public ValueTask TruncateAsync(long position, CancellationToken cancellation = default) =>
             inner.TruncateAsync(position, cancellation);
 

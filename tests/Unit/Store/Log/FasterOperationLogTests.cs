@@ -53,6 +53,18 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
     private void LetSlotsTell() => _time.Advance(TimeSpan.FromMilliseconds(FasterOperationLog.LogSlotDelayMs));
 
     [Fact]
+    public async Task A_record_that_has_changed_on_the_disk_is_an_error_for_a_read_without_waiting()
+    {
+        var (positions, found) = (await FillAsync(5), 0);
+        ((FasterOperationLog)Log).DamageFound = () => found++;
+
+        _disk.FlipBit(0, positions[2] + 100, 3);
+
+        Assert.Equal(OperationLogError.Damaged, Assert.Throws<OperationLogException>(() => Log.ReadDurable(positions[2])).Error);
+        Assert.Equal((1, 4UL), (found, Log.ReadDurable(positions[3]).Index));
+    }
+
+    [Fact]
     public async Task After_a_start_only_the_segments_that_there_are_are_given_back()
     {
         // A log that has let go of a million of them.

@@ -75,6 +75,21 @@ public abstract class OperationLogContract : IAsyncLifetime
         };
 
     [Fact]
+    public async Task A_durable_record_is_read_without_waiting_until_it_is_let_go_of()
+    {
+        var positions = new List<long>();
+        for (var index = 0UL; index < 300; index++) positions.Add(await Log.AppendAsync(Record(index, FillSize)));
+        await Log.WaitDurableAsync(positions[^1]);
+
+        await Log.TruncateAsync(positions[10]);
+
+        foreach (var (index, position) in positions.Index().Skip(10))
+            AssertIs((ulong)index, Log.ReadDurable(position), Log.ReadDurable(position).Payload.Span);
+        Assert.Equal(OperationLogError.NoRecord, Assert.Throws<OperationLogException>(() => Log.ReadDurable(positions[9])).Error);
+        Assert.Equal(OperationLogError.NoRecord, Assert.Throws<OperationLogException>(() => Log.ReadDurable(Log.Tail)).Error);
+    }
+
+    [Fact]
     public async Task What_is_appended_is_read_at_its_position()
     {
         var positions = new List<long>();

@@ -57,6 +57,34 @@ public sealed class FasterReplicantTableTests : ReplicantTableContract
     }
 
     [Fact]
+    public async Task Values_that_are_put_again_unchanged_are_not_written()
+    {
+        for (var index = 0; index < 100; index++) Table.Put(Key(index), Value(index, 300));
+        await Table.CheckpointAsync(Key(0));
+        var writes = 0;
+        _disk.Log.Writing = () => writes++;
+
+        for (var index = 0; index < 100; index++) Table.Put(Key(index), Value(index, 300));
+        await Table.CheckpointAsync(Key(1));
+
+        Assert.Equal(0, writes);
+    }
+
+    [Fact]
+    public async Task One_checkpoint_gives_back_the_disk_of_removed_keys()
+    {
+        Table.Put(Key(0), Value(0, 300));
+        var empty = Table.DiskBytes;
+        for (var index = 1; index < 2_000; index++) Table.Put(Key(index), Value(index, 300));
+        await Table.CheckpointAsync(Key(0));
+
+        for (var index = 1; index < 2_000; index++) Table.Remove(Key(index));
+        await Table.CheckpointAsync(Key(1));
+
+        Assert.InRange(Table.DiskBytes, empty, empty + (2 * Small.SegmentSize));
+    }
+
+    [Fact]
     public Task A_few_flipped_bits_in_the_log_are_found_or_change_nothing() => FlipInLogAsync(rounds: 15);
 
     [Fact]
