@@ -164,6 +164,9 @@ public sealed class GroupHost : IGroupHost
     public Task ReclaimAsync() => _reclaimer.ReclaimAsync();
 
     /// <inheritdoc/>
+    public void NoteStateSize(long size) => _reclaimer.NoteStateSize(size);
+
+    /// <inheritdoc/>
     public async Task<ImmutableArray<GroupId>> DrainAsync(CancellationToken cancellation)
     {
         _site.IsDraining = true;

@@ -42,4 +42,7 @@ public sealed record GroupOptions
     /// less than twice as much room is left on its disk, half of that room takes its place.
     /// </summary>
     public long LogSizeKept { get; init; } = 64L * 1024 * 1024;
+
+    /// <summary>How long the operation log must hardly have grown before it is cut to a size that fits the machines' state.</summary>
+    public TimeSpan LogCalmTime { get; init; } = TimeSpan.FromMinutes(15);
 }

@@ -222,6 +222,11 @@ public interface IGroupHost : IAsyncDisposable
     /// <summary>Gives back at once what can be of the log; nothing when it is small for the room that there is.</summary>
     Task ReclaimAsync();
 
+    /// <summary>Tells about how many bytes the state of all machines takes. A calm log keeps less for a small one.</summary>
+    void NoteStateSize(long size)
+    {
+    }
+
     /// <summary>This site is about to end: no request begins any more in a group that has no majority without it.</summary>
     /// <returns>Those of them that are in use. Their machines here have every request that was begun.</returns>
     Task<ImmutableArray<GroupId>> DrainAsync(CancellationToken cancellation);

@@ -14,12 +14,16 @@ namespace Cheops.Raft;
 /// may take (<see cref="RoomFor.Reclaiming"/>).
 /// It begins when the log is larger than 64 MiB, or than half of the room that its disk still has. It leaves half of that for members that
 /// lag. On a small or full disk it gives back everything that is not needed. When room falls short, the table's checkpoint comes at once;
-/// after it hardly anything is needed. While nothing can be given back, the host logs once who needs the log.
+/// after it hardly anything is needed. A calm log of which nothing old is needed shrinks with the state, as after many deletions.
+/// While nothing can be given back, the host logs once who needs the log.
 /// </remarks>
 internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetings meetings)
 {
     /// <summary>Looks at a log that has grown between two tries to give it back, when nothing could be given back the last times.</summary>
     private const int LogReclaimTicksMax = 16;
+
+    /// <summary>Bytes that a calm log keeps for each byte of the machines' state. A snapshot serves a member that lags further for less.</summary>
+    private const int CalmLogPerState = 8;
 
     private readonly GroupSite _site = site;
     private readonly SiteGroups _groups = groups;
@@ -29,6 +33,10 @@ internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetin
     private int _ticksToReclaim;
     private int _ticksBetween = 1;
     private string _diskProblem = "";
+    private long _stateSize = long.MaxValue;
+
+    // Since when the log has hardly grown, and where it ended then.
+    private (TimeSpan Since, long Tail)? _calm;
 
     /// <inheritdoc cref="IGroupHost.IsRoomShort"/>
     public bool IsRoomShort => HasGrown && Room < _site.Options.LogSizeKept / 4;
@@ -45,17 +53,22 @@ internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetin
     // What is not worth a new beginning of the log.
     private long GainMin => _site.Options.LogSizeKept / 256;
 
-    private bool HasGrown => _site.Log.Tail - _site.Log.Begin > 2 * SizeKept;
+    private bool HasGrown => Exceeds(SizeKept);
+
+    /// <inheritdoc cref="IGroupHost.NoteStateSize"/>
+    public void NoteStateSize(long size) => Volatile.Write(ref _stateSize, size);
 
     /// <inheritdoc cref="IGroupHost.ReclaimAsync"/>
-    public async Task ReclaimAsync()
+    public Task ReclaimAsync() => ReclaimAsync(SizeKept);
+
+    private async Task ReclaimAsync(long sizeKept)
     {
-        if (_site.IsClosing || !HasGrown || Interlocked.Exchange(ref _isReclaiming, 1) != 0) return;
+        if (_site.IsClosing || !Exceeds(sizeKept) || Interlocked.Exchange(ref _isReclaiming, 1) != 0) return;
         var begin = _site.Log.Begin;
         try
         {
             // :: Step 1
-            if (await ChooseAsync() is { } before)
+            if (await ChooseAsync(sizeKept) is { } before)
             {
                 // :: Step 2
                 await ForwardAsync(before);
@@ -77,9 +90,28 @@ internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetin
     /// <summary>Gives back what it can now and then. As long as nothing can be given back, it is tried less and less often.</summary>
     public void ReclaimAtTick()
     {
+        ShrinkIfCalm();
         if (--_ticksToReclaim > 0) return;
         if (HasGrown) _ = ReclaimAsync();
         else NoteGiven(true);
+    }
+
+    private bool Exceeds(long sizeKept) => _site.Log.Tail - _site.Log.Begin > 2 * sizeKept;
+
+    private void ShrinkIfCalm()
+    {
+        var (now, tail) = (_site.Now, _site.Log.Tail);
+        if (_calm is not var (since, tailThen) || tail - tailThen > GainMin)
+        {
+            _calm = (now, tail);
+        }
+        else if (now - since >= _site.Options.LogCalmTime)
+        {
+            _calm = (now, tail);
+            var state = Math.Min(Volatile.Read(ref _stateSize), SizeKept);
+            var sizeKept = Math.Min(Math.Max(CalmLogPerState * state, _site.Options.LogSizeKept / 64), SizeKept);
+            if (OldestNeeded().Position >= tail - sizeKept) _ = ReclaimAsync(sizeKept);
+        }
     }
 
     private void NoteGiven(bool isGiven)
@@ -92,9 +124,9 @@ internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetin
 
     // ---- 1 ------------------------------------------------------------------------------------------------------------
 
-    private async Task<long?> ChooseAsync()
+    private async Task<long?> ChooseAsync(long sizeKept)
     {
-        var (begin, wanted) = (_site.Log.Begin, _site.Log.DurableUntil - SizeKept);
+        var (begin, wanted) = (_site.Log.Begin, _site.Log.DurableUntil - sizeKept);
         var free = Math.Min(wanted, OldestNeeded().Position);
         var isFree = free - begin >= GainMin && await IsWorthItAsync(free, begin);
         if (isFree && free - begin >= (wanted - begin) / 2) return free;

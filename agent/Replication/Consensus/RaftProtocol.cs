@@ -18,6 +18,9 @@ internal sealed class RaftProtocol : IOrderedProtocol
     /// <summary>Heartbeats between two checkpoints of the replicant table.</summary>
     private const int CheckpointTicks = 10;
 
+    /// <summary>About how many bytes an entry of the table takes.</summary>
+    private const int TableEntrySize = 512;
+
     /// <summary>How long a site that ends stays for the outcomes of other sites.</summary>
     private const int DrainTimeMaxMs = 5_000;
 
@@ -122,6 +125,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
         if (isCheckpointDue) _parts.Index.Store.AddCommonPaths();
         if (isCheckpointDue || isRoomShort || _parts.Index.UnloggedChanges != _durableChanges) await CheckpointAsync();
         if (isRoomShort) await host.ReclaimAsync();
+        host.NoteStateSize(_parts.Shared.Table.Count * TableEntrySize);
 
         if (_acceptCopy is { } accept && !host.MayLackAcknowledged)
         {

@@ -18,6 +18,8 @@ internal sealed class RecordedGroups(IGroupHost inner, Func<GroupId, SiteLog> lo
 
     public bool MayLackAcknowledged => inner.MayLackAcknowledged;
 
+    public void NoteStateSize(long size) => inner.NoteStateSize(size);
+
     public static IGroupMachine Record(IGroupMachine machine, GroupFounding founding, SiteLog log)
     {
         log.OnOpened(machine.ReplayFrom);

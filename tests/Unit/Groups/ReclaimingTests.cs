@@ -15,6 +15,7 @@ public sealed class ReclaimingTests : IAsyncLifetime
             ElectionTimeMin = TimeSpan.FromMilliseconds(300),
             IdleTime = TimeSpan.FromMilliseconds(1000),
             LogSizeKept = 256 * 1024,
+            LogCalmTime = TimeSpan.FromSeconds(20),
         },
     };
 
@@ -55,6 +56,28 @@ public sealed class ReclaimingTests : IAsyncLifetime
         machine.ReplayFrom = machine.Applied[^1].Index + 1;
         await _cluster.UntilAsync(() => log.DiskBytes <= 2 * _cluster.Options.LogSizeKept, "the log is given back");
         Assert.InRange(log.Tail, 2_000_000, 2_100_000);
+    }
+
+    [Theory]
+    [InlineData(0, true, true)]
+    [InlineData(0, false, false)]
+    [InlineData(100_000, true, false)]
+    public async Task A_calm_log_shrinks_only_with_a_small_state_and_nothing_open(long stateSize, bool isFinished, bool shrinks)
+    {
+        var group = await _cluster.FoundAsync("A");
+        var (machine, log) = (_cluster.Machine("A", group.Founding.Id), _cluster.Log("A"));
+        for (var i = 0; i < 100; i++) await _cluster.ProposeAsync(group, new string('x', 2_000));
+        if (isFinished) machine.ReplayFrom = machine.Applied[^1].Index + 1;
+        _cluster.Host("A").NoteStateSize(stateSize);
+
+        await PassAsync(10);
+        Assert.True(log.DiskBytes > 200_000, "it is not calm yet");
+        await PassAsync(20);
+
+        Assert.InRange(log.DiskBytes, shrinks ? 1 : 200_000, shrinks ? 10_000 : 250_000);
+        await _cluster.ProposeAsync(group, "more");
+
+        Task PassAsync(int seconds) => _cluster.RunAsync(Task.Delay(TimeSpan.FromSeconds(seconds), _cluster.Time));
     }
 
     [Fact]
