@@ -23,9 +23,13 @@ internal sealed class Prerequisites(StepParts parts)
     private readonly Dictionary<string, List<RecordSlot>> _working = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<RecordSlot>> _byCollection = new(StringComparer.Ordinal);
 
-    // The slots that have changes left, with a worker or in doubt, and those of them that have a deletion left.
-    private readonly HashSet<RecordSlot> _unfinished = [];
-    private readonly HashSet<RecordSlot> _deleting = [];
+    // Those collections by each segment of their paths, one of which is the id of what they are in.
+    private readonly Dictionary<string, HashSet<string>> _collectionsBySegment = new(StringComparer.Ordinal);
+
+    // The slots that have changes left, with a worker or in doubt, by the first of those. Some have a deletion left, and some a create.
+    private readonly OrderedSlots _unfinished = new(static slot => slot.Key.Service);
+    private readonly OrderedSlots _deleting = new(static slot => slot.Key.Service);
+    private readonly OrderedSlots _creating = new(static slot => slot.Key.Collection);
 
     /// <summary>Counts the steps that have passed a change.</summary>
     public long Passed { get; set; }
@@ -36,15 +40,28 @@ internal sealed class Prerequisites(StepParts parts)
     public void Track(RecordSlot slot)
     {
         var left = LeftIn(slot, Bounds.MergeBacklogMax);
-        if (left.Count > 0) _unfinished.Add(slot);
-        else _unfinished.Remove(slot);
-        if (left.Exists(static change => change.Kind == ChangeKind.Deletion)) _deleting.Add(slot);
-        else _deleting.Remove(slot);
+        var first = left.FirstOrDefault()?.Dot;
+        _unfinished.Set(slot, first);
+        _deleting.Set(slot, left.Exists(static change => change.Kind == ChangeKind.Deletion) ? first : null);
+        _creating.Set(slot, first is not null && NextIn(slot) is { Kind: ChangeKind.Create } create ? create.Dot : null);
     }
+
+    /// <summary>The place of a slot's first change that is left in the order of all changes; 0 when it has none.</summary>
+    public long RankOf(RecordSlot slot) => _unfinished.DotOf(slot)?.Number ?? 0;
 
     public void Add(RecordSlot slot)
     {
-        if (!_byCollection.TryGetValue(slot.Key.Collection, out var siblings)) _byCollection[slot.Key.Collection] = siblings = [];
+        var collection = slot.Key.Collection;
+        if (!_byCollection.TryGetValue(collection, out var siblings))
+        {
+            _byCollection[collection] = siblings = [];
+            foreach (var segment in collection.Split('/'))
+            {
+                if (!_collectionsBySegment.TryGetValue(segment, out var named)) _collectionsBySegment[segment] = named = [];
+                named.Add(collection);
+            }
+        }
+
         siblings.Add(slot);
         if (!_working.TryGetValue(slot.Key.MetaId, out var slots)) _working[slot.Key.MetaId] = slots = [];
         slots.Add(slot);
@@ -52,10 +69,27 @@ internal sealed class Prerequisites(StepParts parts)
 
     public void Remove(RecordSlot slot)
     {
-        if (_byCollection[slot.Key.Collection] is var siblings && siblings.Remove(slot) && siblings.Count == 0)
-            _byCollection.Remove(slot.Key.Collection);
+        var collection = slot.Key.Collection;
+        if (_byCollection[collection] is var siblings && siblings.Remove(slot) && siblings.Count == 0)
+        {
+            _byCollection.Remove(collection);
+            foreach (var segment in collection.Split('/'))
+            {
+                if (_collectionsBySegment.TryGetValue(segment, out var named) && named.Remove(collection) && named.Count == 0)
+                    _collectionsBySegment.Remove(segment);
+            }
+        }
+
         if (_working[slot.Key.MetaId] is var slots && slots.Remove(slot) && slots.Count == 0) _working.Remove(slot.Key.MetaId);
     }
+
+    /// <summary>
+    /// One of very many earlier changes that may keep their order with a deletion; null when they are few enough for <see cref="Before"/>.
+    /// </summary>
+    /// <remarks>It is as far ahead as a look reaches. So a change in a long backlog looks again when it is near the front, not before.</remarks>
+    public RecordSlot? FarAhead(RecordSlot slot, Change change) => change.Request is { } request && HasPlace(slot, change)
+        ? ConcernedBy(request).Before(slot.Key.Service, change.Dot).Where(other => other != slot).ElementAtOrDefault(Bounds.EarlierReadMax)
+        : null;
 
     /// <summary>The container, the resource that is referred to, or what keeps its order with a deletion.</summary>
     public RecordSlot? Before(RecordSlot slot, Change change)
@@ -63,10 +97,8 @@ internal sealed class Prerequisites(StepParts parts)
         if (change.Request is null) return null;
 
         var request = parts.Context.Decode(change.Request);
-
-        // A change that is tried again has lost its place, and may hold up an earlier one of its slot.
-        if (!slot.Record.ProgressOf(parts.Site).Passed.Covers(change.Dot)
-            && AcrossDeletion(slot.Key, request, dot => dot.IsBefore(change.Dot)) is var (first, _))
+        if (HasPlace(slot, change)
+            && AcrossDeletion(slot.Key, request, dot => dot.IsBefore(change.Dot), change.Dot.Number) is var (first, _))
         {
             return first;
         }
@@ -79,7 +111,7 @@ internal sealed class Prerequisites(StepParts parts)
             ?? Below().FirstOrDefault(other => !other.IsStalled && IsContent(other));
 
         // A change of a container may close it, as archiving does. It may as well be what a stalled content needs.
-        IEnumerable<RecordSlot> Below() => _byCollection.Keys.Where(path => path.Contains(slot.Key.MetaId, StringComparison.Ordinal))
+        IEnumerable<RecordSlot> Below() => (_collectionsBySegment.GetValueOrDefault(slot.Key.MetaId.Split('/')[0]) ?? [])
             .Where(path => path != slot.Key.Collection).SelectMany(path => _byCollection[path]);
 
         bool IsNeeded(RecordSlot other) => EarlierIn(other, slot, change) is { } earlier && own.Needs(other.Key, earlier.Request!.Resource);
@@ -92,11 +124,13 @@ internal sealed class Prerequisites(StepParts parts)
     /// <param name="key">The slot of the request.</param>
     /// <param name="request">The request.</param>
     /// <param name="isEarlier">Whether a change precedes the request.</param>
-    public (RecordSlot Slot, OperationView Change)? AcrossDeletion(ReplicantKey key, DecodedOperation request, Func<Dot, bool> isEarlier)
+    /// <param name="highest">No such change has a higher number.</param>
+    public (RecordSlot Slot, OperationView Change)? AcrossDeletion(
+        ReplicantKey key, DecodedOperation request, Func<Dot, bool> isEarlier, long highest)
     {
         var candidates =
-            from other in request.Kind == OperationKind.Delete ? _unfinished : _deleting
-            where other.Key != key && other.Key.Service == key.Service
+            from other in ConcernedBy(request).In(key.Service).TakeWhile(other => RankOf(other) <= highest)
+            where other.Key != key
             from earlier in LeftIn(other, Bounds.EarlierReadMax).TakeWhile(change => isEarlier(change.Dot))
             where earlier.Request is not null
             select (Slot: other, View: parts.Store.ViewOf(other, earlier), earlier.Request);
@@ -107,7 +141,7 @@ internal sealed class Prerequisites(StepParts parts)
     /// <summary>The changes of a service that this site has yet to carry out. The caller holds the group's lock.</summary>
     public IEnumerable<LeftChange> Left(string service)
     {
-        foreach (var slot in _unfinished.Where(slot => slot.Key.Service == service))
+        foreach (var slot in _unfinished.In(service))
         {
             var behind = 0L;
             foreach (var change in LeftIn(slot, Bounds.EarlierReadMax))
@@ -128,20 +162,17 @@ internal sealed class Prerequisites(StepParts parts)
            select new Predecessor(parts.Store.ViewOf(other, earlier), () => new(earlier.Request!)),
     ];
 
+    private OrderedSlots ConcernedBy(Operation request) => request.Kind == OperationKind.Delete ? _unfinished : _deleting;
+
+    // A change that is tried again has lost its place, and may hold up an earlier one of its slot.
+    private bool HasPlace(RecordSlot slot, Change change) => !slot.Record.ProgressOf(parts.Site).Passed.Covers(change.Dot);
+
     // A service that chooses ids lists resources in the order of their creates, as with comments.
-    private RecordSlot? PreviousCreate(RecordSlot slot, Change change)
-    {
-        if (change is not { Kind: ChangeKind.Create, Request.Replicant.MetaId: "" }) return null;
-
-        var (previous, latest, siblings) = ((RecordSlot?)null, Dot.None, _byCollection[slot.Key.Collection]);
-        foreach (var other in siblings.Count > MergeOrderedCreatesMax ? [] : siblings)
-        {
-            if (EarlierIn(other, slot, change) is { Kind: ChangeKind.Create } earlier && latest.IsBefore(earlier.Dot))
-                (previous, latest) = (other, earlier.Dot);
-        }
-
-        return previous;
-    }
+    private RecordSlot? PreviousCreate(RecordSlot slot, Change change) =>
+        change is { Kind: ChangeKind.Create, Request.Replicant.MetaId: "" }
+        && _byCollection[slot.Key.Collection].Count <= MergeOrderedCreatesMax
+            ? _creating.Before(slot.Key.Collection, change.Dot).FirstOrDefault(other => other != slot && other.IsWorking)
+            : null;
 
     // The first changes that this site has yet to carry out, in the order in which it will. A failed one is reported, and holds up none.
     private List<Change> LeftIn(RecordSlot slot, int countMax)
@@ -156,9 +187,9 @@ internal sealed class Prerequisites(StepParts parts)
             progress.Unapplied.Where(one => one.Kind == kind).Select(one => slot.Record.Find(one.Change)).OfType<Change>();
     }
 
+    private Change? NextIn(RecordSlot slot) =>
+        slot.Record.Ahead(slot.Record.ProgressOf(parts.Site).Passed, 1) is [{ Request: not null } first] ? first : null;
+
     private Change? EarlierIn(RecordSlot other, RecordSlot slot, Change change) =>
-        other != slot && other.Record.Ahead(other.Record.ProgressOf(parts.Site).Passed, 1) is [{ Request: not null } first]
-        && first.Dot.IsBefore(change.Dot)
-            ? first
-            : null;
+        other != slot && NextIn(other) is { } first && first.Dot.IsBefore(change.Dot) ? first : null;
 }

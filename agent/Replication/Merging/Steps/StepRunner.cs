@@ -17,6 +17,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
 {
     private readonly RecordStore _store = parts.Store;
     private readonly Prerequisites _prerequisites = new(parts);
+    private List<RecordSlot> _woken = [];
 
     // What a worker remembers between the attempts of one step.
     private sealed class Work(RecordSlot slot)
@@ -39,7 +40,8 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
 
         slot.IsWorking = true;
         _prerequisites.Add(slot);
-        _ = RunAsync(new(slot));
+        _woken.Add(slot);
+        if (_woken.Count == 1) _ = StartWokenAsync();
     }
 
     /// <summary>Lets a client's deletion wait for the changes that have arrived. The other sites will carry those out before it.</summary>
@@ -53,7 +55,8 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
             Task changed;
             lock (_store.Gate)
             {
-                if (_prerequisites.AcrossDeletion(deletion.Replicant, deletion, arrived.Covers) is not var (slot, earlier)) return null;
+                if (_prerequisites.AcrossDeletion(deletion.Replicant, deletion, arrived.Covers, arrived.Highest) is not var (slot, earlier))
+                    return null;
                 if (patience.Token.IsCancellationRequested) return DeletionOrder.Refusal(earlier, parts.Site);
                 changed = slot.Changed;
             }
@@ -72,10 +75,18 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         ? new(StepKind.CarryOut, begun)
         : NextStep.Of(slot.Record, parts.Site, _store.Remaining, _store.HasHeardAll, slot.LacksReader || _store.HasHeardNone);
 
+    // A service takes the steps of a backlog in the order in which they begin. In the order of their changes, few must wait for another.
+    private async Task StartWokenAsync()
+    {
+        await Scheduling.Yield();
+        List<RecordSlot> woken;
+        lock (_store.Gate) (woken, _woken) = ([.. _woken.OrderBy(_prerequisites.RankOf)], []);
+        foreach (var slot in woken) _ = RunAsync(new(slot));
+    }
+
     private async Task RunAsync(Work work)
     {
         var (slot, context, limiter) = (work.Slot, parts.Context, parts.Instance.Limiters.Of(work.Slot.Key.Service));
-        await Scheduling.Yield();
         try
         {
             while (!TryEnd(slot))
@@ -165,11 +176,11 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
             Choose(work);
             switch (work.Step)
             {
+                // That one may be held up for good while the others go on.
+                case { Kind: StepKind.CarryOut, Change: { } change } when _prerequisites.FarAhead(slot, change) is { } other:
+                    return Await(work, other, OrMaxPauseAsync(other.Changed));
                 case { Kind: StepKind.CarryOut, Change: { } change } when _prerequisites.Before(slot, change) is { } other:
-                    (slot.Waiting, work.Prerequisite) =
-                        ($"an earlier change of {other.Key.DisplayPath()} comes first", WaitAsync(other.Changed, change));
-                    work.Step = null;
-                    return false;
+                    return Await(work, other, WaitAsync(other.Changed, change));
                 case { Kind: StepKind.CarryOut, Change: { } change }:
                     (attempt, isTakenOut) = (new(parts, _prerequisites, slot, change, work.Retry), slot.Record.Find(change.Dot) is null);
                     break;
@@ -209,6 +220,16 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         });
         return true;
     }
+
+    private static bool Await(Work work, RecordSlot other, Task changed)
+    {
+        (work.Slot.Waiting, work.Prerequisite, work.Step) = ($"an earlier change of {other.Key.DisplayPath()} comes first", changed, null);
+        return false;
+    }
+
+    private async Task OrMaxPauseAsync(Task changed) =>
+        await changed.OrCancelled(TimeSpan.FromMilliseconds(Bounds.FollowPauseMaxMs), parts.Context.Time, parts.Context.Closing)
+            .IgnoringErrors();
 
     // Very many deletions may wait for very many changes, and must not look again after each.
     private async Task WaitAsync(Task changed, Change waiting)
