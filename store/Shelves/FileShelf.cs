@@ -7,12 +7,15 @@ namespace Cheops.Store.Shelves;
 
 /// <summary>
 /// A shelf in a file without a name, so the kernel gives its room back however the process ends. The file's key is in memory alone, since
-/// its blocks stay on the disk. A freed place is used again for bytes of about its size.
+/// its blocks stay on the disk. A freed place is used again for bytes of about its size, and an empty shelf gives its room back.
 /// </summary>
 /// <param name="directory">Where the file is made; created when first needed.</param>
 public sealed class FileShelf(string directory) : IShelf
 {
     private const int TagSize = 16, NonceSize = 12, RoomMin = 256;
+
+    /// <summary>Bytes that an empty shelf keeps, so that it does not give back and take its blocks for each record.</summary>
+    private const int KeptSizeMax = 1024 * 1024;
 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, Stack<long>> _freeByRoom = [];
@@ -20,6 +23,7 @@ public sealed class FileShelf(string directory) : IShelf
     private AesGcm? _cipher;
     private long _lastNumber;
     private long _end;
+    private int _count;
 
     /// <summary>Bytes that the file takes.</summary>
     public long DiskBytes => Volatile.Read(ref _end);
@@ -40,6 +44,7 @@ public sealed class FileShelf(string directory) : IShelf
             _file.Write(place.Offset, stored);
             if (free is null) _end += room;
             else free.Pop();
+            _count++;
             return place;
         }
     }
@@ -78,6 +83,11 @@ public sealed class FileShelf(string directory) : IShelf
             var room = RoomFor(place.Size);
             if (!_freeByRoom.TryGetValue(room, out var free)) _freeByRoom[room] = free = [];
             free.Push(place.Offset);
+            if (--_count > 0 || _end <= KeptSizeMax) return;
+
+            _freeByRoom.Clear();
+            _file.Clear();
+            _end = 0;
         }
     }
 

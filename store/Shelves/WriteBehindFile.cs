@@ -14,6 +14,9 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
 
     private const int PatienceMs = 1_000;
 
+    /// <summary>Stands for the offset of a <see cref="Clear"/> among the writes.</summary>
+    private const long Clearing = -1;
+
     private readonly Lock _gate = new();
     private readonly Queue<(long Offset, byte[] Bytes)> _waiting = new();
     private volatile SafeFileHandle? _file;
@@ -54,6 +57,16 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
         }
     }
 
+    /// <summary>Gives back all room of the file, in its turn among the writes. Places may lie otherwise from then on.</summary>
+    public void Clear()
+    {
+        lock (_gate)
+        {
+            _waiting.Enqueue((Clearing, []));
+            _writing ??= Task.Run(WriteAll);
+        }
+    }
+
     /// <summary>Reads what was last written at a place.</summary>
     /// <exception cref="IOException">The disk has lost it.</exception>
     public void Read(long offset, Span<byte> bytes)
@@ -82,7 +95,9 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
             while (Next() is var (offset, bytes))
             {
                 using var write = DiskWrites.OfProcess.Begin();
-                RandomAccess.Write(_file ??= LinuxFile.OpenUnlinked(directory, FileOptions.None), bytes, offset);
+                _file ??= LinuxFile.OpenUnlinked(directory, FileOptions.None);
+                if (offset == Clearing) RandomAccess.SetLength(_file, 0);
+                else RandomAccess.Write(_file, bytes, offset);
                 lock (_gate) (_waitingSize, _failure) = (_waitingSize - _waiting.Dequeue().Bytes.Length, null);
             }
         }

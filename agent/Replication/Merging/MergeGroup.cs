@@ -116,9 +116,16 @@ internal sealed class MergeGroup : ISiteGroup
             _mirror.Update(slot.Key);
             _runner.Wake(slot);
         };
+        foreach (var slot in Store.WithIntent) _parts.Shared.Blobs.Retain(slot.Intent!.Request.BodyHash);
+
+        // One pass, since each reads all records from the disk.
+        foreach (var slot in Store.Slots)
+        {
+            Conflicts.Of(slot.Key, isLogged: false);
+            Store.SlotChanged(slot);
+        }
+
         Conflicts.Refresh(isLogged: false);
-        foreach (var slot in Store.Slots) _parts.Shared.Blobs.Retain(slot.Intent?.Request.BodyHash ?? default);
-        WakeAll();
 
         // The log does not say which of the steps that are left the earlier run had begun.
         foreach (var slot in Store.Slots.Where(static slot => slot.IsWorking)) _parts.Instance.Client.InFlight.NoteEarlierRun(slot.Key);

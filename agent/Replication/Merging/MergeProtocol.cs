@@ -125,7 +125,8 @@ internal sealed class MergeProtocol : IReplicationProtocol
         }
 
         if (_upkeep.IsCompleted) _upkeep = ReportAsync(TickGroupsAsync());
-        if (_mayCompact && _compaction.IsCompleted && _compactor.IsDue) _compaction = ReportAsync(_compactor.CompactAsync(Stores));
+        if (_mayCompact && _compaction.IsCompleted && _compactor.IsDue(Stores()))
+            _compaction = ReportAsync(_compactor.CompactAsync(Stores));
         return Task.CompletedTask;
     }
 
@@ -237,9 +238,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
             var store = FindGroup(record.Group)!.Store;
             store.Transact(() =>
             {
-                using var loan = store.Shelf.Borrow(store.Find(record.Key));
-                if (store.Find(record.Key) is not { } slot || store.ReplicantOf(slot) is null)
-                    _parts.Index.Mirror(record.Group, record.Key, null);
+                if (store.Find(record.Key) is not { HasReplicant: true }) _parts.Index.Mirror(record.Group, record.Key, null);
             });
         }
     }

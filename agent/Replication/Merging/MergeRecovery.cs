@@ -23,6 +23,10 @@ internal sealed class MergeRecovery(
     // The groups whose first frames are of a compaction, with no digest to show that it is there in full.
     private readonly HashSet<GroupId> _unfinished = [];
     private readonly HashSet<(GroupId, Dot)> _salvaged = [];
+    private readonly List<SalvagedChange> _behindDamage = [];
+
+    // Most outdated frames share their key with others, and each attempt to unlock one costs an exception.
+    private readonly HashSet<UInt128> _droppedKeys = [];
 
     /// <inheritdoc cref="LogCompactor.HasUnlockedFrames"/>
     public bool HasUnlockedFrames { get; private set; }
@@ -38,6 +42,7 @@ internal sealed class MergeRecovery(
     public bool Run(MergeLog log)
     {
         var isDamaged = log.Recover(Replay, Salvage);
+        foreach (var one in _behindDamage) NoteOwn(one.Group, one.Key, [one.Change]);
         if (isDamaged) _incomplete.UnionWith(_unfinished);
         var stores = _incomplete.Where(id => !Unreadable.ContainsKey(id)).Order().Select(find).OfType<RecordStore>().ToList();
         if (stores.Count > 0 && !isDamaged)
@@ -57,16 +62,16 @@ internal sealed class MergeRecovery(
         store.BeginAnew();
     }
 
-    private void Replay(ReadOnlyMemory<byte> stored)
+    private void Replay(ReadOnlyMemory<byte> stored, LogFrame place)
     {
         try
         {
             var group = StoreFrames.GroupOf(stored);
-            var (frame, keyName) = StoreFrames.Unlock(stored, keyring);
+            var (frame, keyName) = Unlock(stored);
             if (frame.IsEmpty) _incomplete.Add(group);
             else if (StoreFrames.DigestIn(frame) is { } digest) Compare(group, digest);
             else if (find(StoreFrames.ShadowOf(group)) is { } store) ReplaySalvaged(store.Id, frame);
-            else Replay(group, frame, keyName);
+            else Replay(group, frame, keyName, place);
         }
         catch (Exception e) when (e is not IOException)
         {
@@ -75,7 +80,16 @@ internal sealed class MergeRecovery(
         }
     }
 
-    private void Replay(GroupId group, ReadOnlyMemory<byte> frame, UInt128 keyName)
+    private (ReadOnlyMemory<byte> Frame, UInt128 KeyName) Unlock(ReadOnlyMemory<byte> stored)
+    {
+        if (_droppedKeys.Contains(StoreFrames.KeyNameOf(stored))) return default;
+
+        var unlocked = StoreFrames.Unlock(stored, keyring);
+        if (unlocked.Frame.IsEmpty) _droppedKeys.Add(unlocked.KeyName);
+        return unlocked;
+    }
+
+    private void Replay(GroupId group, ReadOnlyMemory<byte> frame, UInt128 keyName, LogFrame place)
     {
         var isFirst = find(group) is null;
         var slot = StoreFrames.Replay(frame, find, open);
@@ -84,6 +98,7 @@ internal sealed class MergeRecovery(
         if (slot is null) return;
 
         (slot.HasHistory, slot.KeyName) = (slot.KeyName == keyName || !StoreFrames.IsWholeRecord(frame), keyName);
+        if (StoreFrames.IsWholeRecord(frame)) store.Shelf.NoteLogged(slot, place);
         HasUnlockedFrames |= keyName == 0;
         store.IsUnsettled = true;
         store.Shelf.Trim();
@@ -113,8 +128,10 @@ internal sealed class MergeRecovery(
     {
         foreach (var stored in behind)
         {
-            if (StoreFrames.Unlock(stored, keyring).Frame is { IsEmpty: false } frame && StoreFrames.DeltaIn(frame) is { } delta)
-                NoteOwn(StoreFrames.GroupOf(frame), delta.Key, delta.Added.OfType<Change>());
+            if (Unlock(stored).Frame is not { IsEmpty: false } frame || StoreFrames.DeltaIn(frame) is not { } delta) continue;
+
+            _behindDamage.AddRange(delta.Added.OfType<Change>().Where(change => change.Site == context.Site)
+                .Select(change => new SalvagedChange(StoreFrames.GroupOf(frame), delta.Key, change)));
         }
 
         context.Events.Publish(new DataDamaged(Describe(damage)));
@@ -129,7 +146,7 @@ internal sealed class MergeRecovery(
         var lost = damage.RecordsLost > 0
             ? $"this site has lost {Plural.Of(damage.RecordsLost, "record")} at its end"
             : "its last records may be lost";
-        var keys = Salvaged.Select(static one => one.Key).Distinct().ToList();
+        var keys = _behindDamage.Select(static one => one.Key).Distinct().ToList();
         var more = keys.Count > IncidentNamesMax ? $" and {keys.Count - IncidentNamesMax} more" : "";
         return $"the log of '&~' in 'merge' is damaged at position {damage.Position}: {lost}"
             + (keys.Count > 0 ? $", with changes of {string.Join(", ", keys.Take(IncidentNamesMax))}{more}" : "");

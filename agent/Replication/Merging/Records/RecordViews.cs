@@ -12,8 +12,7 @@ internal static class RecordViews
     /// <summary>What a site's index is to have; null for nothing.</summary>
     public static ReplicantRecord? ReplicantAt(MergeRecord record, string site, GroupId group, ImmutableArray<string> sites)
     {
-        if (record.Base is { IsInOtherTenant: true }) return null;
-        if ((record.ReplicaOf(site)?.Replicant ?? record.Base?.Replicant) is not { } replicant) return null;
+        if (BaseOfReplicant(record, site) is not { } replicant) return null;
 
         replicant = replicant.WithReplicaOf(site, null, "") with { Group = group, Operator = Operation.Mergeable };
         foreach (var one in sites)
@@ -39,6 +38,10 @@ internal static class RecordViews
         static ReplicantRecord? TiedBy(Change? create) =>
             create?.Replicant is { } made ? made with { Identities = made.Identities.Remove(create.Site) } : null;
     }
+
+    /// <summary>What <see cref="ReplicantAt"/> adds the replicas to; null when that gives nothing.</summary>
+    public static ReplicantRecord? BaseOfReplicant(MergeRecord record, string site) =>
+        record.Base is { IsInOtherTenant: true } ? null : record.ReplicaOf(site)?.Replicant ?? record.Base?.Replicant;
 
     /// <summary>A replicant with one site's replica alone; with a null id, without any.</summary>
     public static ReplicantRecord WithReplicaOf(this ReplicantRecord replicant, string site, string? localId, string identity) =>

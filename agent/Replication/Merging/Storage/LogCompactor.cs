@@ -7,13 +7,25 @@ namespace Cheops.Agent.Replication.Merging.Storage;
 /// <remarks>Changes go on meanwhile. Each record's frame replaces whatever the deltas before it have made of that record.</remarks>
 internal sealed class LogCompactor(MergeLog log)
 {
-    private long _liveSize;
+    /// <summary>How many bytes of outdated frames the log may have for each byte of the records. Fewer would wear the disk more.</summary>
+    private const int OutdatedShareMax = 2;
 
-    /// <summary>Whether the log is more than twice as large as the records.</summary>
-    public bool IsDue => log.Problem is null && log.Size > _liveSize + Math.Max(_liveSize, log.Storage.LogSlack);
+    // The sizes of the log and of the records after the last compaction.
+    private (long Log, long Records) _compacted;
 
     /// <summary>Whether the log has frames of an earlier release. They outlive any key, and would bring a deleted record back.</summary>
     public bool HasUnlockedFrames { get; set; }
+
+    /// <summary>Whether most of the log is outdated, because it has grown or because records have ended.</summary>
+    /// <remarks>The log also needs frames beside the records, so one of the two sizes must have changed much since the last time.</remarks>
+    public bool IsDue(IEnumerable<RecordStore> stores)
+    {
+        if (log.Problem is not null || log.Size <= log.Storage.LogSlack) return false;
+
+        var records = SizeOf(stores);
+        return log.Size > records + Math.Max(OutdatedShareMax * records, log.Storage.LogSlack)
+            && (log.Size > _compacted.Log + (_compacted.Log / 2) || records < _compacted.Records / 2);
+    }
 
     /// <summary>Writes all records again, and lets go of what was before.</summary>
     /// <exception cref="IOException">The log cannot be written.</exception>
@@ -25,7 +37,7 @@ internal sealed class LogCompactor(MergeLog log)
         // A batch of its own marks the new beginning, since the last one may be large.
         stores().FirstOrDefault()?.SaveGroup();
         await log.SyncAsync();
-        var (begin, size) = (log.LastBatch, 0L);
+        var (begin, records) = (log.LastBatch, SizeOf(stores()));
         foreach (var store in stores())
         {
             store.SaveGroup();
@@ -33,13 +45,13 @@ internal sealed class LogCompactor(MergeLog log)
             {
                 if (!store.Salvaged.IsEmpty) store.SaveSalvaged(store.Salvaged);
             });
-            size += await SaveAnewAsync(store, static _ => true);
+            await SaveAnewAsync(store, static _ => true);
             store.SaveDigest();
         }
 
         await log.SyncAsync();
         await log.TruncateAsync(begin, renewed);
-        (_liveSize, HasUnlockedFrames) = (size, false);
+        (_compacted, HasUnlockedFrames) = ((log.Size, records), false);
     }
 
     /// <summary>Writes the records again that have changed, and names the keys that are needed from then on.</summary>
@@ -61,7 +73,9 @@ internal sealed class LogCompactor(MergeLog log)
         await log.SyncAsync();
     }
 
-    private async Task<long> SaveAnewAsync(RecordStore store, Func<RecordSlot, bool> filter)
+    private static long SizeOf(IEnumerable<RecordStore> stores) => stores.Sum(static store => store.Read(() => store.Shelf.Size));
+
+    private async Task SaveAnewAsync(RecordStore store, Func<RecordSlot, bool> filter)
     {
         var (size, synced) = (0L, 0L);
         foreach (var listed in store.Read(() => store.Slots.Where(filter).ToList()))
@@ -72,7 +86,5 @@ internal sealed class LogCompactor(MergeLog log)
             await log.SyncAsync();
             synced = size;
         }
-
-        return size;
     }
 }

@@ -15,16 +15,23 @@ namespace Cheops.Agent.Replication.Merging.Storage;
 /// </summary>
 internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, RandomBytes random, Keyring keyring) : IAsyncDisposable
 {
-    private const int PieceSize = 32 * 1024, NonceSize = 12, TagSize = 16;
-    private const byte Piece = 4, First = 1, Last = 2;
+    /// <summary>The kind of a record, and what is added to it for the first and for the last piece of a batch.</summary>
+    public const byte Piece = 4, First = 1, Last = 2;
+
+    /// <summary>What the key of the pieces is derived for.</summary>
+    public const string Purpose = "cheops merge log 1";
+
+    /// <summary>Small, since a frame is read back by whole pieces, and a piece that does not fit wastes the rest of its page.</summary>
+    private const int PieceSize = 8 * 1024;
+
+    private const int NonceSize = 12, TagSize = 16;
 
     /// <summary>Frames in one batch of <see cref="LeaveSegmentAsync"/>, about 100 kB.</summary>
     private const int FillersEach = 2_500;
 
-    private const string Purpose = "cheops merge log 1";
-
     private readonly Lock _gate = new();
-    private List<ReadOnlyMemory<byte>> _waiting = [];
+    private readonly BatchReader _reader = new(seal);
+    private List<LogFrame> _waiting = [];
     private TaskCompletionSource? _next;
     private Task _last = Task.CompletedTask;
     private bool _isWriting;
@@ -60,41 +67,36 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     public byte[] DeriveKey(string purpose) => seal.DeriveKey(purpose);
 
     /// <summary>Shows each stored frame, oldest first.</summary>
-    /// <param name="visit">Sees a frame, which is valid during the call.</param>
-    /// <param name="damaged">Told of damage before the log is cut there, with the frames of the whole batches behind it.</param>
+    /// <param name="visit">Sees a frame's bytes, which are valid during the call. It may <see cref="Read"/> earlier frames.</param>
+    /// <param name="damaged">Told of damage first, before the log is cut there, with the frames of the whole batches behind it.</param>
     /// <returns>Whether frames may be lost that were durable.</returns>
     /// <exception cref="IOException">The log cannot be opened, or was sealed with another key.</exception>
-    public bool Recover(Action<ReadOnlyMemory<byte>> visit, Action<LogDamage, List<ReadOnlyMemory<byte>>>? damaged = null)
+    public bool Recover(Action<ReadOnlyMemory<byte>, LogFrame> visit, Action<LogDamage, List<ReadOnlyMemory<byte>>>? damaged = null)
     {
         if (!storage.Exists) return false;
 
-        var batch = new ArrayBufferWriter<byte>();
-        ulong? next = null;
-        _log = storage.Open((_, in record, payload) => Take(record, payload, visit), damage =>
+        var batches = new BatchReader.Finder();
+        var log = _log = storage.Open(Find, damage =>
         {
-            if (damage is null) return;
-
-            var behind = new List<ReadOnlyMemory<byte>>();
-            foreach (var record in damage.Behind) Take(record, record.Payload.Span, frame => behind.Add(frame.ToArray()));
-            damaged?.Invoke(damage, behind);
+            if (damage is not null) damaged?.Invoke(damage, FramesIn(damage.Behind));
         });
-        return _log.Recovery.Damage is not null;
+        _reader.Visit(batches.Found, position => log.ReadDurable(position).Payload, visit);
+        return log.Recovery.Damage is not null;
 
-        // A batch counts only with all its pieces.
-        void Take(LogRecord record, ReadOnlySpan<byte> payload, Action<ReadOnlyMemory<byte>> show)
+        // A start with another key ends before it has cut anything.
+        void Find(long position, in LogRecord record, ReadOnlySpan<byte> payload)
         {
-            if ((record.Kind & First) != 0) batch.ResetWrittenCount();
-            else if (record.Sequence != next) return;
-
-            next = record.Sequence + 1;
-            batch.Write(Unseal(payload));
-            var reader = new EntryReader((record.Kind & Last) == 0 ? default : batch.WrittenMemory);
-            while (reader.Bytes(int.MaxValue) is { IsEmpty: false } frame) show(frame);
+            if (batches.Found.Count == 0) _reader.Unseal(payload);
+            batches.Visit(position, record, payload);
         }
     }
 
+    /// <summary>The bytes of a frame that was appended or recovered, until a <see cref="TruncateAsync"/> passes it.</summary>
+    /// <exception cref="IOException">The disk has lost it.</exception>
+    public ReadOnlyMemory<byte> Read(LogFrame frame) => _reader.Read(frame, _log);
+
     /// <summary>Appends frames, all to one batch.</summary>
-    public void Append(List<ReadOnlyMemory<byte>> frames)
+    public void Append(List<LogFrame> frames)
     {
         lock (_gate) _waiting.AddRange(frames);
     }
@@ -144,7 +146,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         var segment = SegmentOf(_log!.Tail);
         while (SegmentOf(LastBatch) <= segment)
         {
-            Append([.. Enumerable.Repeat(StoreFrames.Filler, FillersEach)]);
+            Append([.. Enumerable.Repeat(StoreFrames.Filler, FillersEach).Select(static filler => new LogFrame(filler))]);
             await SyncAsync();
         }
 
@@ -165,14 +167,23 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         await SyncAsync().IgnoringErrors();
         if (_log is not null) await _log.DisposeAsync();
         _cipher?.Cipher.Dispose();
+        _reader.Dispose();
         storage.Shelf?.Dispose();
+    }
+
+    private List<ReadOnlyMemory<byte>> FramesIn(IReadOnlyList<LogRecord> records)
+    {
+        var (batches, frames) = (new BatchReader.Finder(), new List<ReadOnlyMemory<byte>>());
+        for (var at = 0; at < records.Count; at++) batches.Visit(at, records[at], records[at].Payload.Span);
+        _reader.Visit(batches.Found, at => records[(int)at].Payload, (frame, _) => frames.Add(frame.ToArray()));
+        return frames;
     }
 
     private async Task WriteAsync()
     {
         while (true)
         {
-            List<ReadOnlyMemory<byte>> frames;
+            List<LogFrame> frames;
             TaskCompletionSource durable;
             lock (_gate)
             {
@@ -195,26 +206,33 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         }
     }
 
-    private async Task<long> WriteAsync(List<ReadOnlyMemory<byte>> frames)
+    private async Task<long> WriteAsync(List<LogFrame> frames)
     {
         keyring.RequireStored();
         _log ??= storage.Open(static (_, in _, _) => { }, null);
-        var size = frames.Sum(static frame => sizeof(int) + frame.Length);
+        var size = frames.Sum(static frame => sizeof(int) + frame.Size);
         var (batch, payload) = (ArrayPool<byte>.Shared.Rent(size), ArrayPool<byte>.Shared.Rent(NonceSize + TagSize + PieceSize));
         try
         {
             Join(frames, batch);
-            var (first, last) = (0L, 0L);
+            var pieces = new long[(size + PieceSize - 1) / PieceSize];
             for (var at = 0; at < size; at += PieceSize)
             {
                 var kind = Piece | (at == 0 ? First : 0) | (at + PieceSize >= size ? Last : 0);
                 var length = Seal(batch.AsSpan(at..Math.Min(size, at + PieceSize)), payload);
-                last = await _log.AppendAsync(new LogRecord { Group = default, Kind = (byte)kind, Payload = payload.AsMemory(0, length) });
-                if (at == 0) first = last;
+                var record = new LogRecord { Group = default, Kind = (byte)kind, Payload = payload.AsMemory(0, length) };
+                pieces[at / PieceSize] = await _log.AppendToBatchAsync(record, RoomFor.Record);
             }
 
-            await _log.WaitDurableAsync(last);
-            return first;
+            await _log.WaitDurableAsync(pieces[^1]);
+            var (stored, offset) = (new StoredBatch(pieces, PieceSize), sizeof(int));
+            foreach (var frame in frames)
+            {
+                frame.NoteStored(stored, offset);
+                offset += frame.Size + sizeof(int);
+            }
+
+            return pieces[0];
         }
         finally
         {
@@ -224,13 +242,13 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     }
 
     // Each frame follows its length.
-    private static void Join(List<ReadOnlyMemory<byte>> frames, Span<byte> batch)
+    private static void Join(List<LogFrame> frames, Span<byte> batch)
     {
         foreach (var frame in frames)
         {
-            BinaryPrimitives.WriteInt32LittleEndian(batch, frame.Length);
-            frame.Span.CopyTo(batch[sizeof(int)..]);
-            batch = batch[(sizeof(int) + frame.Length)..];
+            BinaryPrimitives.WriteInt32LittleEndian(batch, frame.Size);
+            frame.Source.Bytes.Span.CopyTo(batch[sizeof(int)..]);
+            batch = batch[(sizeof(int) + frame.Size)..];
         }
     }
 
@@ -240,11 +258,6 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         CipherOf(Keys).Encrypt(bytes[..NonceSize], clear, bytes.Slice(NonceSize + TagSize, clear.Length), bytes.Slice(NonceSize, TagSize));
         return NonceSize + TagSize + clear.Length;
     }
-
-    private byte[] Unseal(ReadOnlySpan<byte> bytes) =>
-        Cipher.Open(CipherOf(Keys), bytes) ?? seal.Keys.Open(Purpose, bytes) ?? throw new IOException(
-            $"the data directory's 'merge' was sealed with another 'sealing.key': put that key back with its '{FormerKeysFile.Name}', "
-            + "or remove 'merge', and the other sites send their records again");
 
     private AesGcm CipherOf(KeySet keys)
     {

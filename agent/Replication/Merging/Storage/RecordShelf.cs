@@ -3,10 +3,11 @@ using Cheops.Agent.Replication.Merging.Records;
 namespace Cheops.Agent.Replication.Merging.Storage;
 
 /// <summary>
-/// Keeps a group's resting records on the site's shelf, and those that were used last in memory too. The group's lock guards it.
+/// Keeps a group's resting records on the disk, and those that were used last in memory too. The group's lock guards it.
 /// </summary>
 /// <remarks>
-/// The log alone makes records durable, and each start fills the shelf from it. A record leaves memory only where nobody can hold it for a
+/// The log alone makes records durable. A record that one of its frames has whole is read from there. Any other goes to the site's shelf,
+/// until the next sweep of keys gives it such a frame. A record leaves memory only where nobody can hold it for a
 /// change: in <see cref="Trim"/> and <see cref="Tick"/>, whose callers hold none, and at the end of a <see cref="Loan"/>.
 /// A record stays in memory while this site works on it, while it has a change that a site has passed without carrying it out, and with a
 /// full disk. A record that cannot be read stops the log until the next start.
@@ -21,8 +22,12 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
 
     private readonly Queue<RecordSlot> _inMemory = new();
     private long _size;
+    private long _restingSize;
     private int _looksLeft;
     private bool _isRefused;
+
+    /// <summary>About how many bytes all records take as frames.</summary>
+    public long Size => _size + _restingSize;
 
     /// <summary>Lets a shelved record stay in memory only until it is disposed of.</summary>
     public readonly struct Loan(RecordShelf shelf, RecordSlot? shelved) : IDisposable
@@ -50,6 +55,7 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
     public Delta Load(RecordSlot slot)
     {
         var frame = FrameOf(slot);
+        (_restingSize, slot.RestingSize) = (_restingSize - slot.RestingSize, 0);
         Note(slot, frame.Length);
         return StoreFrames.DeltaIn(frame)!;
     }
@@ -61,7 +67,11 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
         if (!slot.IsShelved) return StoreFrames.OfRecord(store.Id, slot.Record, slot.Size);
         try
         {
-            return log.Storage.Shelf!.Read(slot.Place);
+            if (slot.Logged is not { } logged) return log.Storage.Shelf!.Read(slot.Place);
+
+            return StoreFrames.Unlock(log.Read(logged), log.Keyring).Frame is { IsEmpty: false } frame
+                ? frame
+                : throw new IOException("'keyring' lacks its key");
         }
         catch (IOException e)
         {
@@ -70,9 +80,17 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
         }
     }
 
-    /// <summary>Gives back what the shelf has of a slot, whose record has changed or is gone.</summary>
+    /// <summary>Notes that a frame of the log has a slot's whole record.</summary>
+    public void NoteLogged(RecordSlot slot, LogFrame frame)
+    {
+        Free(slot);
+        slot.Logged = frame;
+    }
+
+    /// <summary>Gives up what the disk has of a slot, whose record has changed or is gone.</summary>
     public void Free(RecordSlot slot)
     {
+        slot.Logged = null;
         if (slot.Place == default) return;
         log.Storage.Shelf!.Free(slot.Place);
         slot.Place = default;
@@ -110,7 +128,7 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
     private bool TryShelve(RecordSlot slot)
     {
         if (log.Storage.Shelf is not { } shelf || !slot.MayRest || store.Turns.IsTaken(slot.Key)) return false;
-        if (slot.Place == default)
+        if (slot.Place == default && slot.Logged is null)
         {
             if (_isRefused) return false;
             try
@@ -126,6 +144,7 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
         }
 
         slot.Unload();
+        _restingSize += slot.RestingSize = slot.Logged?.Size ?? slot.Place.Size;
         (_size, slot.Size) = (_size - slot.Size, 0);
         return true;
     }

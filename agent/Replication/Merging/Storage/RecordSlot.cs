@@ -21,10 +21,11 @@ internal sealed class RecordSlot
 {
     private readonly RecordStore _store;
     private MergeRecord? _record;
+    private bool _hadReplicant;
 
     public RecordSlot(ReplicantKey key, RecordStore store) => (Key, _store, _record) = (key, store, new(key) { Changed = OnChanged });
 
-    /// <summary>The record, which is read from the shelf if it is there alone.</summary>
+    /// <summary>The record, which is read from the disk if it is there alone.</summary>
     /// <exception cref="IOException">The disk has lost it.</exception>
     public MergeRecord Record
     {
@@ -48,12 +49,21 @@ internal sealed class RecordSlot
     /// <summary>Whether the record has any fact. It needs no read.</summary>
     public bool HasFacts => _record?.IsEmpty != true;
 
+    /// <summary>Whether the site's index is to have a replicant of the record. It needs no read.</summary>
+    public bool HasReplicant => _record is { } record ? RecordViews.BaseOfReplicant(record, _store.Site) is not null : _hadReplicant;
+
     /// <summary>Whether the record is in memory, and nothing is under way that needs it there.</summary>
     public bool MayRest => _record is { IsEmpty: false } record && !IsWorking && Intent is null && Begun is null
         && record.Progresses.All(static progress => progress.Unapplied.IsEmpty);
 
     /// <summary>Where the shelf has the record as it is now; the default for nowhere.</summary>
     public ShelfPlace Place { get; set; }
+
+    /// <summary>The frame of the log that has the whole record as it is now; null for none. The shelf need not have it then.</summary>
+    public LogFrame? Logged { get; set; }
+
+    /// <summary>The bytes with which <see cref="RecordShelf"/> counts the record while it is not in memory.</summary>
+    public int RestingSize { get; set; }
 
     /// <summary>The bytes with which <see cref="RecordShelf"/> counts the record while it is in memory.</summary>
     public int Size { get; set; }
@@ -113,8 +123,8 @@ internal sealed class RecordSlot
         Watchers = null;
     }
 
-    /// <summary>Lets go of a record that the shelf has.</summary>
-    public void Unload() => (_record, Views) = (null, null);
+    /// <summary>Lets go of a record that the shelf or the log has.</summary>
+    public void Unload() => (_hadReplicant, _record, Views) = (HasReplicant, null, null);
 
     // Those who follow the changes know all these facts already.
     private MergeRecord Load()

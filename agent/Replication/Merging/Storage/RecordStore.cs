@@ -7,7 +7,7 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
 
-/// <summary>The records of one set of sites. Each step of them is a frame in the log, and those that rest are on the shelf.</summary>
+/// <summary>The records of one set of sites. Each step of them is a frame in the log, and those that rest leave memory.</summary>
 /// <remarks>
 /// Memory runs ahead of the disk, so nothing is sent, acknowledged or carried out before <see cref="SyncAsync"/>.
 /// It stores no delta or request of its own site that it could not read again. While a group is set aside as unreadable, the log is not
@@ -16,7 +16,7 @@ namespace Cheops.Agent.Replication.Merging.Storage;
 internal sealed class RecordStore
 {
     private readonly Dictionary<ReplicantKey, RecordSlot> _slots = [];
-    private readonly List<ReadOnlyMemory<byte>> _frames = [];
+    private readonly List<LogFrame> _frames = [];
     private readonly List<RecordSlot> _changed = [];
     private readonly MergeLog _log;
     private readonly long _writer;
@@ -213,15 +213,16 @@ internal sealed class RecordStore
     }
 
     /// <summary>Stores the group's own state.</summary>
-    public void SaveGroup() => Transact(() => _frames.Add(StoreFrames.OfGroup(this)));
+    public void SaveGroup() => Transact(() => _frames.Add(new(StoreFrames.OfGroup(this))));
 
     /// <summary>Stores <see cref="Salvaged"/>, in place of the earlier ones.</summary>
     public void SaveSalvaged(ImmutableArray<Delta> salvaged) => Transact(() =>
     {
         (Salvaged, SalvageKeyName) = (salvaged, salvaged.IsEmpty ? 0 : Keyring.NewName());
         var shadow = StoreFrames.ShadowOf(Id);
-        _frames.Add(StoreFrames.OfDelta(shadow, new(new("", "", ""), [], [])));
-        foreach (var delta in salvaged) _frames.Add(StoreFrames.Lock(StoreFrames.OfDelta(shadow, delta), SalvageKeyName, _log.Keyring));
+        _frames.Add(new(StoreFrames.OfDelta(shadow, new(new("", "", ""), [], []))));
+        foreach (var delta in salvaged)
+            _frames.Add(new(StoreFrames.Lock(StoreFrames.OfDelta(shadow, delta), SalvageKeyName, _log.Keyring)));
     });
 
     /// <summary>Stores a whole record, and returns its size.</summary>
@@ -233,7 +234,8 @@ internal sealed class RecordStore
             if (isChanged) _changed.Add(slot);
             var frame = Shelf.FrameOf(slot);
             Store(slot, frame);
-            size = _frames[^1].Length;
+            size = _frames[^1].Size;
+            Shelf.NoteLogged(slot, _frames[^1]);
             if (!slot.IsShelved) Shelf.Note(slot, frame.Length);
         });
         return size;
@@ -267,7 +269,7 @@ internal sealed class RecordStore
     public void SaveDigest() => Transact(() =>
     {
         SaveGroup();
-        _frames.Add(StoreFrames.OfDigest(this));
+        _frames.Add(new(StoreFrames.OfDigest(this)));
         IsUnsettled = Slots.Any(static slot => slot.HasHistory);
     });
 
@@ -312,7 +314,7 @@ internal sealed class RecordStore
     {
         if (slot.KeyName == 0) slot.KeyName = Keyring.NewName();
         (slot.HasHistory, IsUnsettled) = (true, true);
-        _frames.Add(StoreFrames.Lock(frame, slot.KeyName, _log.Keyring));
+        _frames.Add(new(StoreFrames.Lock(frame, slot.KeyName, _log.Keyring)));
     }
 
     private void Commit()

@@ -55,6 +55,10 @@ internal static class StoreFrames
         return keyring.Lock(keyName, frame.Span, head);
     }
 
+    /// <summary>The name of the key that locks a frame; 0 for none.</summary>
+    public static UInt128 KeyNameOf(ReadOnlyMemory<byte> frame) =>
+        frame.Span[0] == LockedKind ? new EntryReader(frame[HeadSize..]).Id().Value : 0;
+
     /// <summary>The frame within a locked one, which is empty when its key is gone. Any other frame is itself, with the name 0.</summary>
     public static (ReadOnlyMemory<byte> Frame, UInt128 KeyName) Unlock(ReadOnlyMemory<byte> frame, Keyring keyring)
     {

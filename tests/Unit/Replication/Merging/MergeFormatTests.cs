@@ -63,13 +63,13 @@ public sealed class MergeFormatTests : IDisposable
     {
         var (path, frame) = (Path.Combine(_directory.FullName, "merge"), string.Concat(Enumerable.Repeat("password", 200_000)));
         using CredentialSeal own = CredentialSeal.Open($"{path}.own"), other = CredentialSeal.Open($"{path}.other");
-        await using (var log = Open(own)) log.Append([Encoding.ASCII.GetBytes(frame), "last"u8.ToArray()]);
+        await using (var log = Open(own)) log.Append([new(Encoding.ASCII.GetBytes(frame)), new("last"u8.ToArray())]);
         Assert.All(Directory.GetFiles(path), file => Assert.Equal(-1, File.ReadAllBytes(file).AsSpan().IndexOf("password"u8)));
 
         var read = new List<string>();
         await using (var log = Open(other))
-            Assert.Contains("sealing.key", Assert.ThrowsAny<IOException>(() => log.Recover(_ => { })).Message, StringComparison.Ordinal);
-        await using (var log = Open(own)) Assert.False(log.Recover(bytes => read.Add(Encoding.ASCII.GetString(bytes.Span))));
+            Assert.Contains("sealing.key", Assert.ThrowsAny<IOException>(() => log.Recover((_, _) => { })).Message, StringComparison.Ordinal);
+        await using (var log = Open(own)) Assert.False(log.Recover((bytes, _) => read.Add(Encoding.ASCII.GetString(bytes.Span))));
         Assert.Equal([frame, "last"], read);
 
         MergeLog Open(CredentialSeal seal) => new(

@@ -68,5 +68,58 @@ public sealed class ShelvedRecordTests : MergingSites
         await ExpectAsync("{'a':3}");
     }
 
+    [Fact]
+    public async Task A_sweep_empties_the_shelf_and_a_start_writes_no_record()
+    {
+        // More than the log's slack, so that a start which does not know the records' size would compact it.
+        for (var number = 0; number < 40; number++)
+            await SendAsync(1, "PUT", $"{{'a':'{new string('x', 30_000)}'}}", $"/v1/things/n{number}");
+        await SendAsync(1, "PUT", "{'a':1}");
+        await RestAsync();
+        Assert.NotEqual(0, Sites["Site1"].Shelf.Count);
+        await Sites.PassAsync(70_000);
+        Assert.Equal(0, Sites["Site1"].Shelf.Count);
+
+        await CrashAsync("Site1");
+        var end = Sites["Site1"].MergeLog!.Tail;
+        await StartAsync("Site1");
+        await RestAsync();
+
+        Assert.Equal((end, 0, 41), (Sites["Site1"].MergeLog!.Tail, Sites["Site1"].Shelf.Count, Store.Slots.Count(slot => slot.IsShelved)));
+        await SendAsync(2, "PATCH", "{'b':2}");
+        await ExpectAsync("{'a':1,'b':2}");
+    }
+
+    [Fact]
+    public async Task Records_that_the_log_alone_has_outlive_compactions_and_dropped_keys()
+    {
+        await SendAsync(1, "PUT", "{'a':1}");
+        await Sites.PassAsync(70_000);
+        var begin = Sites["Site1"].MergeLog!.Begin;
+
+        for (var round = 0; round < 40; round++) await SendAsync(1, "PUT", $"{{'a':'{round}{new string('x', 20_000)}'}}", "/v1/things/b");
+        await CrashAsync("Site1");
+        await StartAsync("Site1");
+        await Sites.PassAsync(70_000);
+
+        Assert.True(Sites["Site1"].MergeLog!.Begin > begin, "the log was compacted");
+        await SendAsync(1, "PATCH", "{'b':2}");
+        await ExpectAsync("{'a':1,'b':2}");
+    }
+
+    [Fact]
+    public async Task The_log_shrinks_when_its_records_are_deleted()
+    {
+        for (var number = 0; number < 60; number++)
+            await SendAsync(1, "PUT", $"{{'a':'{new string('x', 50_000)}'}}", $"/v1/things/n{number}");
+        await RestAsync();
+        Assert.InRange(Sites["Site1"].MergeLog!.DiskBytes, 3_000_000, 4 * 3_000_000);
+
+        for (var number = 0; number < 60; number++) await SendAsync(1, "DELETE", path: $"/v1/things/n{number}");
+        await RestAsync();
+
+        Assert.All(Names, name => Assert.InRange(Sites[name].MergeLog!.DiskBytes, 1, MergeStorage.MergeLogSlack));
+    }
+
     private Task RestAsync() => Sites.PassAsync(10_000);
 }

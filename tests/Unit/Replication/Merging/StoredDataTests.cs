@@ -45,7 +45,7 @@ public sealed class StoredDataTests : IDisposable
         var storage = new MergeStorage((visit, lost) => FasterOperationLog.Open(path, visit, MergeStorage.Options, lost), Exists: true);
         await using var log = new MergeLog(storage, seal, Random.Shared.NextBytes, Keyring.InMemory());
 
-        Assert.False(log.Recover(Replay));
+        Assert.False(log.Recover((frame, _) => Replay(frame)));
         var store = Assert.Single(_stores.Values);
         Assert.Equal(65, store.Sites.Length);
         Assert.Equal("tea", Assert.Single(store.Slots).Key.MetaId);

@@ -47,7 +47,7 @@ internal static class Thief
         if (shops.Sites[site].MergeLog is { } merges)
         {
             var storage = new MergeStorage((visit, _) => merges.Copy(new Random(1), visit), Exists: true);
-            new MergeLog(storage, ofMerges ?? shops.SealOf(site), null!, keyring).Recover(stored =>
+            new MergeLog(storage, ofMerges ?? shops.SealOf(site), null!, keyring).Recover((stored, _) =>
             {
                 var frame = StoreFrames.Unlock(stored, keyring).Frame;
                 Note(frame.Span);

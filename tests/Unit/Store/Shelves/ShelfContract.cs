@@ -67,6 +67,21 @@ public sealed class FileShelfTests : ShelfContract, IDisposable
     }
 
     [Fact]
+    public async Task An_empty_shelf_gives_its_room_back()
+    {
+        using var shelf = new FileShelf(_directory.FullName);
+        var places = Enumerable.Range(0, 200).Select(_ => shelf.Put(new byte[10_000])).ToList();
+
+        places.ForEach(shelf.Free);
+        var place = shelf.Put(Secret);
+        await shelf.Idle;
+
+        using var file = OpenFile();
+        Assert.InRange(RandomAccess.GetLength(file), Secret.Length, 256);
+        Assert.Equal(Secret, shelf.Read(place));
+    }
+
+    [Fact]
     public async Task The_file_has_no_name_and_shows_nothing()
     {
         using var shelf = new FileShelf(_directory.FullName);
