@@ -5,7 +5,6 @@ import dataclasses
 import http.client
 import itertools
 import json
-import os
 import pathlib
 import re
 import subprocess
@@ -83,27 +82,13 @@ class FarSites(Sites):
         home.with_suffix('.conf').write_text(text)
         return subprocess.Popen(['nginx', '-c', f'{home}.conf', '-e', 'stderr'])
 
-    def link(self, round_trip: float, near: float | None = None) -> None:
+    def link(self, round_trip: float, near: float | None = None, rest: float = 3) -> None:
         """Starts the agents behind relays. With `near`, only Site1 is far: a site dials those before it, so that is one relay."""
         self._lines, self.peer_port = Lines([self.host(site) for site in self.all], RELAY, MESH), RELAY
         self._lines.round_trip = round_trip if near is None else near
         self._lines.round_trip_to[self.host(1)] = round_trip
         self.start_all()
-        time.sleep(3)  # until the sites have met, and have measured their lines
-
-    def invite(self) -> None:
-        """Starts the agents, and links them as users do: by invitation, with TLS."""
-        def command(site: int, *words: str) -> str:
-            where = ['--api', f'{self.host(site)}:{API}', '--address', f'{self.host(site)}:{MESH}']
-            env = {name: value for name, value in os.environ.items() if not name.startswith('CHEOPS_')}
-            return subprocess.run([self.cheops, *words, *where], env=env, check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
-
-        self.settings['CHEOPS_PEERS'] = ''
-        self.start_all()
-        for site in self.all[1:]:
-            command(site, 'join', command(1, 'invite', f'Site{site}'))
-        for site in self.all:
-            wait(f'Site{site} sees the others', lambda: len(self.status(site, 'sites')['sites']) == self.count and self.sees_all(site))
+        time.sleep(rest)  # until the sites have met, and have measured their lines
 
     def close(self) -> None:
         super().close()

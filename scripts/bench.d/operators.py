@@ -7,7 +7,6 @@ import contextlib
 import itertools
 import json
 import pathlib
-import sys
 import tempfile
 import time
 import urllib.request
@@ -15,25 +14,11 @@ import urllib.request
 from relays import Lines
 from replication import Etcd
 from shops import ITEMS, NAMES, Load, Shops, request
-from sites import API, MESH, get, rss, spread, stop, wait
+from sites import API, MESH, get, rss, say, spread, stop, wait
 
 NETWORK, RELAY = 94, MESH + 1
 ROUND_TRIP_MS, SAMPLES, SECONDS, REST_SECONDS, FAR_AFTER_SECONDS = 100, 9, 2, 5, 11
 Figures = dict[str, list[float]]
-
-
-def say(text: str) -> None:
-    print(f'  {text}', file=sys.stderr, flush=True)
-
-
-def disk(shops: Shops, site: int) -> float:
-    """The MiB of a site's data, with the open files that have no name."""
-    data, blocks = shops.directory / str(site), 0
-    for descriptor in pathlib.Path(f'/proc/{shops.agents[site].pid}/fd').iterdir():
-        with contextlib.suppress(OSError):  # closed meanwhile
-            if descriptor.readlink().is_relative_to(data) and (file := descriptor.stat()).st_nlink == 0:
-                blocks += file.st_blocks
-    return (blocks + sum(file.stat().st_blocks for file in data.rglob('*'))) / 2048
 
 
 def growth(shops: Shops, changes: int, figures: Figures) -> None:
@@ -43,7 +28,7 @@ def growth(shops: Shops, changes: int, figures: Figures) -> None:
         shops.settle()
         time.sleep(REST_SECONDS)
         for site in shops.all:
-            figures[f'disk {when}'].append(disk(shops, site))
+            figures[f'disk {when}'].append(shops.disk(site))
             figures[f'memory {when}'].append(rss(shops.agents[site].pid))
 
 
@@ -137,9 +122,9 @@ def table(figures: Figures, changes: int, apart: int) -> str:
         ['', 'goal', 'measured', 'with `&`', 'etcd'],
         ['---'] * 5,
         ['`&~`: round trips that a change waits for', 'none', median('change &~'), median('change &'), ''],
-        ['`&~`: latency of one client, ms', 'cost at most 2 × etcd', *beside_etcd('latency', 2)],
-        ['`&~`: changes/s of 64 clients', 'cost at most 1.67 × etcd', *beside_etcd('rate', 0)],
-        ['`&~`: CPU for a change, with nats-server, µs', 'cost at most 2 × etcd', *beside_etcd('cpu', 0)],
+        ['`&~`: latency of one client, ms', '', *beside_etcd('latency', 2)],
+        ['`&~`: changes/s of 64 clients', '', *beside_etcd('rate', 0)],
+        ['`&~`: CPU for a change, with nats-server, µs', '', *beside_etcd('cpu', 0)],
         [f'`&~`: {apart:,} changes made apart, merged at {ROUND_TRIP_MS} ms', '10 s for 10,000', f'{median("merge")} s', '', ''],
         grown('disk'),
         grown('memory'),

@@ -1,6 +1,6 @@
 # mypy: ignore-errors
 """Agents on loopback with a service each that does nothing, for the parts of scripts/bench that replicate."""
-import base64, contextlib, json, os, pathlib, re, socket, statistics, subprocess, tempfile, time, urllib.error, urllib.request
+import base64, contextlib, json, os, pathlib, re, socket, statistics, subprocess, sys, tempfile, time, urllib.error, urllib.request
 
 SERVICE, LISTEN, MESH, API = 18091, 18090, 17422, 17070
 
@@ -32,10 +32,9 @@ def rss(pid):
     return int(re.search(r'VmRSS:\s+(\d+)', pathlib.Path(f'/proc/{pid}/status').read_text())[1]) / 1024
 
 
-def cpu(pid):
-    """CPU time of a process, in seconds."""
-    fields = pathlib.Path(f'/proc/{pid}/stat').read_text().rsplit(')', 1)[1].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
+def cpu(pid: int) -> float:
+    """CPU time of a process, in seconds. The id of its clock is what clock_getcpuclockid would return."""
+    return time.clock_gettime(~pid << 3 | 2)
 
 
 def children(pid: int) -> list[int]:
@@ -44,6 +43,10 @@ def children(pid: int) -> list[int]:
         with contextlib.suppress(OSError):  # the thread has ended
             found += map(int, pathlib.Path(f'/proc/{pid}/task/{thread}/children').read_text().split())
     return found
+
+
+def say(text: str) -> None:
+    print(f'  {text}', file=sys.stderr, flush=True)
 
 
 def stop(*processes):
@@ -68,7 +71,8 @@ class Sites:
         self.agents, self.services = {}, []
         (self.directory / 'profile.json').write_text(PROFILE)
         for site in self.all:
-            self.services.append(self._service(site))
+            if service := self._service(site):
+                self.services.append(service)
 
     @property
     def all(self):
@@ -102,23 +106,58 @@ location ~ ^/items/(.+) {{ if ($is_change) {{ return 201 '{{"id":"$request_id"}}
         """CPU time of the agents and their nats-servers so far, in seconds."""
         return (used := self.cpu())['agents'] + used['nats']
 
+    def data(self, site: int) -> pathlib.Path:
+        return self.directory / str(site)
+
+    def disk(self, site: int) -> float:
+        """The MiB of a site's data, with the open files that have no name."""
+        data, blocks = self.data(site), 0
+        for descriptor in pathlib.Path(f'/proc/{self.agents[site].pid}/fd').iterdir():
+            with contextlib.suppress(OSError):  # closed meanwhile
+                if descriptor.readlink().is_relative_to(data) and (file := descriptor.stat()).st_nlink == 0:
+                    blocks += file.st_blocks
+        for path in data.rglob('*'):
+            with contextlib.suppress(FileNotFoundError):
+                blocks += path.stat().st_blocks
+        return blocks / 2048
+
     def executed(self, site):
         """Changes that a site's service has executed. The agents' own reads differ between sites, and do not count."""
         return (self.directory / f'changes{site}').stat().st_size // len('.\n')
 
-    def start(self, site):
-        env = {k: v for k, v in os.environ.items() if not k.startswith('CHEOPS_')} | {
+    def environment(self, site: int) -> dict[str, str]:
+        return {k: v for k, v in os.environ.items() if not k.startswith('CHEOPS_')} | {
             'CHEOPS_SITE': f'Site{site}', 'CHEOPS_SERVICES': f'items@{self.host(site)}:{LISTEN}=http://{self.host(site)}:{SERVICE}',
             'CHEOPS_PEERS': ','.join(f'Site{other}@{self.host(other)}:{self.peer_port}' for other in self.all if other != site),
             'CHEOPS_MESH_LISTEN': f'{self.host(site)}:{MESH}',
-            'CHEOPS_API_LISTEN': f'{self.host(site)}:{API}', 'CHEOPS_DATA': str(self.directory / str(site)), 'CHEOPS_PROFILES': str(self.directory / 'profile.json'), 'CHEOPS_LOG': 'error'} | self.settings
-        self.agents[site] = subprocess.Popen([self.cheops, 'agent'], env=env, stderr=open(self.directory / f'agent{site}.log', 'ab'))
+            'CHEOPS_API_LISTEN': f'{self.host(site)}:{API}', 'CHEOPS_DATA': str(self.data(site)), 'CHEOPS_PROFILES': str(self.directory / 'profile.json'), 'CHEOPS_LOG': 'error'} | self.settings
+
+    def start(self, site):
+        self.agents[site] = subprocess.Popen([self.cheops, 'agent'], env=self.environment(site), stderr=open(self.directory / f'agent{site}.log', 'ab'))
 
     def start_all(self):
         for site in self.all:
             self.start(site)
         for site in self.all:
             wait(f'Site{site} sees the others', lambda: self.sees_all(site))
+
+    def command(self, site: int, *words: str) -> str:
+        """Runs a command of Cheops at a site, which must succeed."""
+        env = {name: value for name, value in os.environ.items() if not name.startswith('CHEOPS_')}
+        done = subprocess.run([self.cheops, *words, '--api', f'{self.host(site)}:{API}'], env=env, capture_output=True, text=True)
+        if done.returncode:
+            raise SystemExit(f'cheops {words[0]} has failed at Site{site}: {done.stdout}{done.stderr}')
+        return done.stdout.strip()
+
+    def invite(self) -> None:
+        """Starts the agents, and links them as users do: by invitation, with TLS."""
+        self.settings['CHEOPS_PEERS'] = ''
+        self.start_all()
+        for site in self.all[1:]:
+            invitation = self.command(1, 'invite', f'Site{site}', '--address', f'{self.host(1)}:{MESH}')
+            self.command(site, 'join', invitation, '--address', f'{self.host(site)}:{MESH}')
+        for site in self.all:
+            wait(f'Site{site} sees the others', lambda: len(self.status(site, 'sites')['sites']) == self.count and self.sees_all(site))
 
     def sees_all(self, site):
         return all(s['state'] == 'up' for s in self.status(site, 'sites')['sites'])

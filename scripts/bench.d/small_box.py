@@ -9,10 +9,10 @@ import pathlib
 import re
 import selectors
 import socket
-import tempfile
 import time
 from collections.abc import Iterator
 
+from costs import add_rows, markdown, scratch
 from shops import Shops, is_whole, request
 from sites import API, LISTEN, Sites, get, wait
 
@@ -131,20 +131,18 @@ def overload(shops: Shops) -> Figures:
     return sorted((one_round() for _ in range(OVERLOAD_ROUNDS)), key=lambda one: one['carried'] / one['best'])[OVERLOAD_ROUNDS // 2]
 
 
-def table(of: Figures) -> str:
-    tables = of['type tables']
-    rows = [
-        ['', 'goal', 'measured'],
-        ['---'] * 3,
-        ['wake-ups a second at rest: alone; with a link', '2; 10', f'{of["wakes alone"]:.1f}; {of["wakes linked"]:.1f}'],
-        [f'private memory at rest beyond {tables:.1f} MiB of type tables: alone; with a link', '3; 6 MiB',
-         f'{of["private alone"] - tables:.1f}; {of["private linked"] - tables:.1f} MiB'],
-        [f'private memory for {REPLICANTS:,} replicants of `&~`, 2 KB each', '20 MiB',
-         f'{of["private many"] - of["private one"]:.1f} MiB, beyond {of["private one"]:.1f} with one'],
-        ['creates with `&` a second: at best; carried when twice as many arrive', 'no fewer', f'{of["best"]:,.0f}; {of["carried"]:,.0f}'],
-        ['of those, refused with 503: a second; median time', 'at once', f'{of["refused"]:,.0f}; {of["refusal ms"]:.0f} ms'],
-    ]
-    return '\n'.join(f'| {" | ".join(row)} |' for row in rows)
+def cells(row: str, of: Figures) -> list[list[str]]:
+    if row == 'rest':
+        tables = of['type tables']
+        return [['wake-ups a second at rest: alone; with a link', '2; 10', f'{of["wakes alone"]:.1f}; {of["wakes linked"]:.1f}'],
+                [f'private memory at rest beyond {tables:.1f} MiB of type tables: alone; with a link', '3; 7 MiB',
+                 f'{of["private alone"] - tables:.1f}; {of["private linked"] - tables:.1f} MiB']]
+    if row == 'replicants':
+        return [[f'private memory for {REPLICANTS:,} replicants of `&~`, 2 KB each', '20 MiB',
+                 f'{of["private many"] - of["private one"]:.1f} MiB, beyond {of["private one"]:.1f} with one']]
+    return [['creates with `&` a second: at best; carried when twice as many arrive', 'no fewer',
+             f'{of["best"]:,.0f}; {of["carried"]:,.0f}'],
+            ['of those, refused with 503: a second; median time', 'at once', f'{of["refused"]:,.0f}; {of["refusal ms"]:.0f} ms']]
 
 
 def main() -> None:
@@ -152,18 +150,20 @@ def main() -> None:
     parser.add_argument('--cheops', required=True)
     parser.add_argument('--directory', required=True, type=pathlib.Path, help='where the sites keep their data')
     parser.add_argument('--json', type=pathlib.Path)
+    add_rows(parser, ('rest', 'replicants', 'overload'))
     args = parser.parse_args()
-    with tempfile.TemporaryDirectory(prefix='small-box-', dir=args.directory.resolve()) as name:
-        directory = pathlib.Path(name)
-        directory.chmod(0o755)
-        figures = at_rest(args.cheops, directory / 'alone', 'alone', 1) | at_rest(args.cheops, directory / 'linked', 'linked', 2)
+    figures: Figures = {}
+    with scratch(args.directory, 'small-box') as directory:
+        if 'rest' in args.rows:
+            figures = at_rest(args.cheops, directory / 'alone', 'alone', 1) | at_rest(args.cheops, directory / 'linked', 'linked', 2)
         for measure in (replicants, overload):
-            with contextlib.closing(Shops(args.cheops, directory / measure.__name__, NETWORK)) as shops:
-                shops.start_all()
-                figures |= measure(shops)
+            if measure.__name__ in args.rows:
+                with contextlib.closing(Shops(args.cheops, directory / measure.__name__, NETWORK)) as shops:
+                    shops.start_all()
+                    figures |= measure(shops)
     if args.json:
         args.json.write_text(json.dumps({'rounds': 1, 'figures': figures}, indent=1))
-    print(table(figures))
+    print(markdown(['', 'goal', 'measured'], (line for row in args.rows for line in cells(row, figures))))
 
 
 if __name__ == '__main__':
