@@ -8,14 +8,17 @@ namespace Cheops.Agent.Support;
 /// <summary>Compresses with Brotli. Its window spans all the bytes, so that distant repetitions cost nothing.</summary>
 internal static class Packing
 {
-    private const int Quality = 5;
+    /// <summary>The lowest quality that finds repetitions anywhere in the window, for bytes that a client waits for.</summary>
+    public const int Fast = 2;
 
-    public static byte[] Pack(ReadOnlySpan<byte> bytes)
+    private const int Thorough = 5;
+
+    public static byte[] Pack(ReadOnlySpan<byte> bytes, int quality = Thorough)
     {
         var packed = new byte[sizeof(int) + BrotliEncoder.GetMaxCompressedLength(bytes.Length)];
         BinaryPrimitives.WriteInt32LittleEndian(packed, bytes.Length);
         var window = Math.Clamp(BitOperations.Log2((uint)bytes.Length + 16) + 1, 10, 24);
-        return BrotliEncoder.TryCompress(bytes, packed.AsSpan(sizeof(int)), out var size, Quality, window)
+        return BrotliEncoder.TryCompress(bytes, packed.AsSpan(sizeof(int)), out var size, quality, window)
             ? packed[..(sizeof(int) + size)]
             : throw new IOException("the bytes cannot be compressed");
     }

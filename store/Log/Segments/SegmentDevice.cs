@@ -11,10 +11,10 @@ internal sealed class SegmentDevice : StorageDeviceBase
     private const uint IOError = 5; // EIO: FASTER wants a number
 
     /// <summary>Bytes of a write up to which the journal of the file system costs more than writing its blocks twice.</summary>
-    private const int SmallWriteSizeMax = 8 * 1024;
+    private const int SmallWriteSizeMax = 16 * 1024;
 
     /// <summary>Bytes behind the log's end that are written ahead of small appends.</summary>
-    private const int PreparedSize = 64 * 1024;
+    private const int PreparedSize = 128 * 1024;
 
     private readonly ISegmentFiles _files;
     private readonly Queue<Action> _work = new();

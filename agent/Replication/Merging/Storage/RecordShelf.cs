@@ -54,13 +54,13 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
     /// <exception cref="IOException">The disk has lost it.</exception>
     public Delta Load(RecordSlot slot)
     {
-        var frame = FrameOf(slot);
+        var frame = StoreFrames.Unpack(FrameOf(slot));
         (_restingSize, slot.RestingSize) = (_restingSize - slot.RestingSize, 0);
         Note(slot, frame.Length);
         return StoreFrames.DeltaIn(frame)!;
     }
 
-    /// <summary>A slot's whole record as a frame.</summary>
+    /// <summary>A slot's whole record as a frame. That of a shelved one may be compressed.</summary>
     /// <exception cref="IOException">The disk has lost it.</exception>
     public ReadOnlyMemory<byte> FrameOf(RecordSlot slot)
     {
@@ -69,7 +69,7 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
         {
             if (slot.Logged is not { } logged) return log.Storage.Shelf!.Read(slot.Place);
 
-            return StoreFrames.Unlock(log.Read(logged), log.Keyring).Frame is { IsEmpty: false } frame
+            return StoreFrames.UnlockPacked(log.Read(logged), log.Keyring) is { IsEmpty: false } frame
                 ? frame
                 : throw new IOException("'keyring' lacks its key");
         }
@@ -133,7 +133,7 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
             if (_isRefused) return false;
             try
             {
-                slot.Place = shelf.Put(FrameOf(slot).Span);
+                slot.Place = shelf.Put(StoreFrames.Pack(FrameOf(slot)).Span);
             }
             catch (IOException)
             {

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -12,7 +13,13 @@ internal static class StoreFrames
 {
     public const int HeadSize = 1 + GroupId.Size;
 
-    private const byte GroupKind = 1, DeltaKind = 2, RecordKind = 3, UnderWayKind = 4, LockedKind = 5, DigestKind = 6;
+    private const byte GroupKind = 1, DeltaKind = 2, RecordKind = 3, UnderWayKind = 4, LockedKind = 5, DigestKind = 6, PackedKind = 7;
+
+    /// <summary>Bytes from which a frame is compressed. A large document is in it twice: as a request, and as what was read or set.</summary>
+    private const int PackedSizeMin = 16 * 1024;
+
+    /// <summary>A compressed frame is a multiple of this, so that its size tells a thief little once its key is dropped.</summary>
+    private const int PackedSizeStep = 4 * 1024;
 
     /// <summary>A frame that a start skips: the digest of no group.</summary>
     public static ReadOnlyMemory<byte> Filler { get; } = Head(DigestKind, default).Id(default).Written;
@@ -45,6 +52,26 @@ internal static class StoreFrames
 
     public static bool IsWholeRecord(ReadOnlyMemory<byte> frame) => frame.Span[0] == RecordKind;
 
+    /// <summary>A frame about a record in the form that the disk gets: compressed, if it is large and that saves room.</summary>
+    public static ReadOnlyMemory<byte> Pack(ReadOnlyMemory<byte> frame)
+    {
+        if (frame.Length < PackedSizeMin || frame.Length > Bounds.MergeMessageSizeMax || frame.Span[0] == PackedKind) return frame;
+
+        var packed = Head(PackedKind, GroupOf(frame)).Bytes(Packing.Pack(frame.Span, Packing.Fast)).Written;
+        var size = (packed.Length + PackedSizeStep - 1) / PackedSizeStep * PackedSizeStep;
+        if (size >= frame.Length) return frame;
+
+        var padded = new byte[size];
+        packed.CopyTo(padded);
+        return padded;
+    }
+
+    /// <summary>Undoes <see cref="Pack"/>.</summary>
+    /// <exception cref="InvalidDataException">The frame is malformed.</exception>
+    public static ReadOnlyMemory<byte> Unpack(ReadOnlyMemory<byte> frame) => frame.Span is not [PackedKind, ..] ? frame
+        : Packing.Unpack(new EntryReader(frame[HeadSize..]).Bytes(int.MaxValue).Span, Bounds.MergeMessageSizeMax)
+            ?? throw new InvalidDataException("a compressed frame in 'merge' is malformed");
+
     /// <summary>A frame about a record, as the log gets it.</summary>
     public static ReadOnlyMemory<byte> Lock(ReadOnlyMemory<byte> frame, UInt128 keyName, Keyring keyring)
     {
@@ -52,7 +79,7 @@ internal static class StoreFrames
         frame.Span[..HeadSize].CopyTo(head);
         head[0] = LockedKind;
         new OperationId(keyName).Write(head[HeadSize..]);
-        return keyring.Lock(keyName, frame.Span, head);
+        return keyring.Lock(keyName, Pack(frame).Span, head);
     }
 
     /// <summary>The name of the key that locks a frame; 0 for none.</summary>
@@ -60,12 +87,16 @@ internal static class StoreFrames
         frame.Span[0] == LockedKind ? new EntryReader(frame[HeadSize..]).Id().Value : 0;
 
     /// <summary>The frame within a locked one, which is empty when its key is gone. Any other frame is itself, with the name 0.</summary>
-    public static (ReadOnlyMemory<byte> Frame, UInt128 KeyName) Unlock(ReadOnlyMemory<byte> frame, Keyring keyring)
+    /// <exception cref="InvalidDataException">The frame is malformed.</exception>
+    public static (ReadOnlyMemory<byte> Frame, UInt128 KeyName) Unlock(ReadOnlyMemory<byte> frame, Keyring keyring) =>
+        (Unpack(UnlockPacked(frame, keyring)), KeyNameOf(frame));
+
+    /// <summary>The same frame as <see cref="Pack"/> has left it.</summary>
+    public static ReadOnlyMemory<byte> UnlockPacked(ReadOnlyMemory<byte> frame, Keyring keyring)
     {
-        if (frame.Span[0] != LockedKind) return (frame, 0);
+        if (frame.Span[0] != LockedKind) return frame;
         var reader = new EntryReader(frame[HeadSize..]);
-        var name = reader.Id().Value;
-        return (keyring.Unlock(name, reader.Rest.Span), name);
+        return keyring.Unlock(reader.Id().Value, reader.Rest.Span);
     }
 
     /// <summary>

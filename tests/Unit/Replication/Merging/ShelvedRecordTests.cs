@@ -69,11 +69,12 @@ public sealed class ShelvedRecordTests : MergingSites
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_sweep_empties_the_shelf_and_a_start_writes_no_record()
     {
         // More than the log's slack, so that a start which does not know the records' size would compact it.
         for (var number = 0; number < 40; number++)
-            await SendAsync(1, "PUT", $"{{'a':'{new string('x', 30_000)}'}}", $"/v1/things/n{number}");
+            await SendAsync(1, "PUT", $"{{'a':'{Noise(number, 60_000)}'}}", $"/v1/things/n{number}");
         await SendAsync(1, "PUT", "{'a':1}");
         await RestAsync();
         Assert.NotEqual(0, Sites["Site1"].Shelf.Count);
@@ -91,13 +92,14 @@ public sealed class ShelvedRecordTests : MergingSites
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task Records_that_the_log_alone_has_outlive_compactions_and_dropped_keys()
     {
         await SendAsync(1, "PUT", "{'a':1}");
         await Sites.PassAsync(70_000);
         var begin = Sites["Site1"].MergeLog!.Begin;
 
-        for (var round = 0; round < 40; round++) await SendAsync(1, "PUT", $"{{'a':'{round}{new string('x', 20_000)}'}}", "/v1/things/b");
+        for (var round = 0; round < 40; round++) await SendAsync(1, "PUT", $"{{'a':'{Noise(round, 20_000)}'}}", "/v1/things/b");
         await CrashAsync("Site1");
         await StartAsync("Site1");
         await Sites.PassAsync(70_000);
@@ -108,10 +110,11 @@ public sealed class ShelvedRecordTests : MergingSites
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task The_log_shrinks_when_its_records_are_deleted()
     {
         for (var number = 0; number < 60; number++)
-            await SendAsync(1, "PUT", $"{{'a':'{new string('x', 50_000)}'}}", $"/v1/things/n{number}");
+            await SendAsync(1, "PUT", $"{{'a':'{Noise(number, 70_000)}'}}", $"/v1/things/n{number}");
         await RestAsync();
         Assert.InRange(Sites["Site1"].MergeLog!.DiskBytes, 3_000_000, 4 * 3_000_000);
 
@@ -119,6 +122,39 @@ public sealed class ShelvedRecordTests : MergingSites
         await RestAsync();
 
         Assert.All(Names, name => Assert.InRange(Sites[name].MergeLog!.DiskBytes, 1, MergeStorage.MergeLogSlack));
+    }
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public async Task A_large_document_is_written_about_twice_for_each_change_and_is_read_back()
+    {
+        const int Count = 10, Rounds = 3, Size = 100_000;
+        static string Document(int number, int version) => $"{{'version':{version}"
+            + string.Concat(Enumerable.Range(0, Size / 100).Select(at => $",'f{at}':'{Noise((number * Size) + at, 90)}'")) + "}";
+        async Task PutAllAsync(int version)
+        {
+            for (var number = 0; number < Count; number++)
+                await SendAsync(1, "PUT", Document(number, version), number == 0 ? Item : $"/v1/things/n{number}");
+        }
+
+        await PutAllAsync(0);
+        var before = Sites["Site1"].MergeLog!.Tail;
+
+        for (var version = 1; version <= Rounds; version++) await PutAllAsync(version);
+
+        Assert.InRange((Sites["Site1"].MergeLog!.Tail - before) / (Count * Rounds), Size, 2.5 * Size);
+        await CrashAsync("Site1");
+        await StartAsync("Site1");
+        await SendAsync(1, "PATCH", "{'version':9}");
+        await ExpectAsync(Document(0, 9));
+    }
+
+    // Text that compression shrinks by a quarter only.
+    private static string Noise(int seed, int length)
+    {
+        var bytes = new byte[length];
+        new Random(seed).NextBytes(bytes);
+        return System.Buffers.Text.Base64Url.EncodeToString(bytes)[..length];
     }
 
     private Task RestAsync() => Sites.PassAsync(10_000);
