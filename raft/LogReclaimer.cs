@@ -22,7 +22,7 @@ internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetin
     /// <summary>Looks at a log that has grown between two tries to give it back, when nothing could be given back the last times.</summary>
     private const int LogReclaimTicksMax = 16;
 
-    /// <summary>Bytes that a calm log keeps for each byte of the machines' state. A snapshot serves a member that lags further for less.</summary>
+    /// <summary>Bytes that a calm log keeps for each byte of state. A snapshot serves a member that lags further for less.</summary>
     private const int CalmLogPerState = 8;
 
     private readonly GroupSite _site = site;

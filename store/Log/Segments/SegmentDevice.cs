@@ -14,7 +14,11 @@ internal sealed class SegmentDevice : StorageDeviceBase
     private const int SmallWriteSizeMax = 16 * 1024;
 
     /// <summary>Bytes behind the log's end that are written ahead of small appends.</summary>
-    private const int PreparedSize = 128 * 1024;
+    private const int PreparedSize = 64 * 1024;
+
+    private const int BlockSize = 4096;
+
+    private static readonly byte[] Zeros = new byte[BlockSize];
 
     private readonly ISegmentFiles _files;
     private readonly Queue<Action> _work = new();
@@ -79,8 +83,12 @@ internal sealed class SegmentDevice : StorageDeviceBase
         var (from, until) = (Math.Max(end, _preparedUntil), Math.Min(end + PreparedSize, begin + SegmentSize));
         if (from >= Math.Min(end + SmallWriteSizeMax, until)) return;
 
-        _files.Write(segment, from - begin, new byte[until - from]);
-        _preparedUntil = until;
+        // Block by block: the kernel would keep one write in one large page, and may count or write all of that for each append.
+        for (var at = from; at < until; at = _preparedUntil)
+        {
+            _preparedUntil = Math.Min(until, (at | (BlockSize - 1)) + 1);
+            _files.Write(segment, at - begin, Zeros.AsSpan(0, (int)(_preparedUntil - at)));
+        }
     }
 
     // Reads do not wait behind writes, nor on the thread that asks.

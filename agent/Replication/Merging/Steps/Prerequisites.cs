@@ -86,7 +86,7 @@ internal sealed class Prerequisites(StepParts parts)
     /// <summary>
     /// One of very many earlier changes that may keep their order with a deletion; null when they are few enough for <see cref="Before"/>.
     /// </summary>
-    /// <remarks>It is as far ahead as a look reaches. So a change in a long backlog looks again when it is near the front, not before.</remarks>
+    /// <remarks>It is as far ahead as a look reaches. So a change in a long backlog looks again only near the front.</remarks>
     public RecordSlot? FarAhead(RecordSlot slot, Change change) => change.Request is { } request && HasPlace(slot, change)
         ? ConcernedBy(request).Before(slot.Key.Service, change.Dot).Where(other => other != slot).ElementAtOrDefault(Bounds.EarlierReadMax)
         : null;

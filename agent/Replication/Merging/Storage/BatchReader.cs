@@ -15,7 +15,7 @@ internal sealed class BatchReader(CredentialSeal seal) : IDisposable
     // Records are mostly read in the order in which they were written, so the next one is likely in the same piece.
     private (long Position, byte[] Bytes) _last = (-1, []);
 
-    /// <summary>Finds the batches among a log's records, which it must see in their order. A batch counts only with all its pieces.</summary>
+    /// <summary>Finds the batches among a log's records, in their order. A batch counts only with all its pieces.</summary>
     public sealed class Finder
     {
         private readonly List<long> _pieces = [];

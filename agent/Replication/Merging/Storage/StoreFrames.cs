@@ -15,7 +15,7 @@ internal static class StoreFrames
 
     private const byte GroupKind = 1, DeltaKind = 2, RecordKind = 3, UnderWayKind = 4, LockedKind = 5, DigestKind = 6, PackedKind = 7;
 
-    /// <summary>Bytes from which a frame is compressed. A large document is in it twice: as a request, and as what was read or set.</summary>
+    /// <summary>Bytes from which a frame is compressed. It may have a document twice: as a request, and as read or set.</summary>
     private const int PackedSizeMin = 16 * 1024;
 
     /// <summary>A compressed frame is a multiple of this, so that its size tells a thief little once its key is dropped.</summary>

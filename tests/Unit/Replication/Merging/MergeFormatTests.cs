@@ -68,7 +68,11 @@ public sealed class MergeFormatTests : IDisposable
 
         var read = new List<string>();
         await using (var log = Open(other))
-            Assert.Contains("sealing.key", Assert.ThrowsAny<IOException>(() => log.Recover((_, _) => { })).Message, StringComparison.Ordinal);
+        {
+            var refusal = Assert.ThrowsAny<IOException>(() => log.Recover((_, _) => { }));
+            Assert.Contains("sealing.key", refusal.Message, StringComparison.Ordinal);
+        }
+
         await using (var log = Open(own)) Assert.False(log.Recover((bytes, _) => read.Add(Encoding.ASCII.GetString(bytes.Span))));
         Assert.Equal([frame, "last"], read);
 
