@@ -106,6 +106,11 @@ public sealed record GroupStatus(
     /// </summary>
     public bool IsCaughtUp { get; init; }
 
+    /// <summary>
+    /// Whether another site has just founded the group, and is about to campaign. Waking the group here would split the votes.
+    /// </summary>
+    public bool AwaitsFounder { get; init; }
+
     /// <summary>Whether <see cref="Problem"/> is only an election, as a group has one whenever it wakes.</summary>
     public bool IsElecting => Problem == Electing;
 

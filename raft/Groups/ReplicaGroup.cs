@@ -113,6 +113,8 @@ internal sealed class ReplicaGroup : IReplicaGroup
                 Removed = Removed,
                 Dispute = _members.Dispute,
                 IsCaughtUp = _follower.IsCaughtUp,
+                AwaitsFounder = node is null && _log.Term == 0 && Record is { Generation: 1, Founder: var founder }
+                    && !_site.IsHere(founder) && BelongsHere && _node.Unused < _node.ElectionTime / 2,
             };
         }
     }

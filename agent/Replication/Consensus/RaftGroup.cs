@@ -118,6 +118,15 @@ internal sealed class RaftGroup(
     public async Task BarrierAsync(CancellationToken cancellation) => await runner.Group!.BarrierAsync(cancellation);
 
     /// <inheritdoc/>
+    public async Task<bool> HasAllOfAsync(string site, CancellationToken cancellation)
+    {
+        // In a new mesh, a report may name the group for which a client waits at its founder.
+        if (runner.Group!.Status.AwaitsFounder) return false;
+        await BarrierAsync(cancellation);
+        return true;
+    }
+
+    /// <inheritdoc/>
     public Task<ReplicaHold> HoldAsync(ReplicantKey key, CancellationToken cancellation) => runner.HoldAsync(key, cancellation);
 
     /// <inheritdoc/>

@@ -75,6 +75,7 @@ internal sealed class ReportCollector(ReplicationContext context, GroupRegistry 
                     _asked[site.Name] = HearAsync(site.Name);
             }
 
+            Task[] unheard = [.. _asked.Values.Where(static asked => !asked.IsCompleted)];
             if (AreSufficient(sites)) return;
             if (Hold.IsHolding && context.Time.GetElapsedTime(begun).TotalMilliseconds >= StartHoldMaxMs)
             {
@@ -83,7 +84,9 @@ internal sealed class ReportCollector(ReplicationContext context, GroupRegistry 
                 context.Events.Publish(new ReplicantsUnknown());
             }
 
-            await PauseAsync(ReportPollMs);
+            if (unheard is []) await PauseAsync(ReportPollMs);
+            else await Task.WhenAny(unheard).OrCancelled(TimeSpan.FromMilliseconds(ReportPollMs), context.Time, context.Closing).Ended();
+            context.Closing.ThrowIfCancellationRequested();
         }
     }
 

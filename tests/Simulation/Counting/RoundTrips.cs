@@ -8,6 +8,9 @@ internal sealed record Setting(string Name, int Sites, int Members, int RoundTri
     /// <summary>The sites' <c>CHEOPS_HEARTBEAT</c>; zero for the default.</summary>
     public TimeSpan Heartbeat { get; init; }
 
+    /// <summary>Whether the sites have begun without data, so that each holds its clients until it has the others' reports.</summary>
+    public bool IsNew { get; init; }
+
     /// <summary>How long a sync of a log takes.</summary>
     public TimeSpan SyncTime { get; init; }
 
@@ -63,6 +66,8 @@ internal sealed class RoundTrips(TextWriter output)
             Judge(Three with { Name = "600 ms and 128 kbit/s", RoundTripMs = 600, BytesPerSecond = 16_000 }, Narrow),
             .. new[] { Three, Pair }.SelectMany(setting => Write.All[..3].Select(write =>
                 Judge(setting, mesh => [new($"first {write.What}", mesh.Count(2, write), 4.4)]))),
+            .. new[] { Three, Pair }.SelectMany(setting => Enumerable.Range(0, 6).Select(step =>
+                Judge(setting with { IsNew = true, RoundTripMs = 110 }, mesh => JustLinked(mesh, setting.Sites, lagMs: 40 * step)))),
         ];
         return !verdicts.Contains(false);
     }
@@ -77,6 +82,13 @@ internal sealed class RoundTrips(TextWriter output)
         }
 
         yield return new("read at another site after a create", mesh.CountReadAfterCreate(1), atLeader - 1);
+    }
+
+    // The client waits one round trip for its site's reports. Those of the other sites may name the group that it founds.
+    private static IEnumerable<Count> JustLinked(SteppedMesh mesh, int sites, int lagMs)
+    {
+        for (var site = 1; site <= sites; site++) mesh.AskForReports(site, site == 1 ? 0 : lagMs);
+        yield return new($"first create as the links come up, {lagMs} ms later at the others", mesh.Count(1, Write.All[1]), 5.1);
     }
 
     private static IEnumerable<Count> Uneven(SteppedMesh mesh)

@@ -137,6 +137,13 @@ internal sealed class SteppedMesh
         return [.. _sites.Select(static site => site.HeldBytes)];
     }
 
+    /// <summary>Has a site of a new mesh ask the others for their reports, some time from now.</summary>
+    public void AskForReports(int site, int afterMs) => _ = _life.Make(async () =>
+    {
+        await Task.Delay(TimeSpan.FromMilliseconds(afterMs), _time);
+        _sites[site - 1].BeginServing();
+    });
+
     /// <summary>Founds the group at Site1, which then keeps the lead.</summary>
     public void Found()
     {

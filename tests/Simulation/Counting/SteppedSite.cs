@@ -113,6 +113,7 @@ internal sealed class SteppedSite(int number, Setting setting, TimeProvider time
                     log, new GroupLogRecovery(), transport, machines, retention, time, _chance, new GroupOptions(), isCopy: false,
                     SeededElection.With(time, _chance))),
                 static () => []),
+            NoteReported = setting.IsNew ? static () => { } : null,
             Warn = (_, line) => Warn(line),
         });
         var handler = RequestComposition.Compose(new RequestParts
@@ -132,6 +133,9 @@ internal sealed class SteppedSite(int number, Setting setting, TimeProvider time
         mesh.HoldsReplicants = () => replication.Index.Any;
         mesh.Start();
     }
+
+    /// <inheritdoc cref="SiteReplication.BeginServing"/>
+    public void BeginServing() => _replication.BeginServing();
 
     public async Task<Message?> AskAsync(byte[] request)
     {
