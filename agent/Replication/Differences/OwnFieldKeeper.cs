@@ -139,7 +139,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     {
         ServiceReply reply = default;
         var job = ExecutionJob.Direct(change, _context.Site, record);
-        await KeepAsync(job, ofControllers: false, async fitted =>
+        await KeepAsync(job, ofControllers: false, async (fitted, _) =>
             (reply = await send(fitted, record)).Response is { } response && ServiceStatus.IsSuccess(response.Status));
         return reply;
     }
@@ -176,8 +176,9 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         else
         {
             var kept = job with { Replicant = changed, MayBeExecuted = attempt.Retry.MayBeExecuted };
-            var unread = await KeepAsync(kept, ofControllers: true, async fitted =>
-                (result = await run(attempt with { Job = job with { Operation = fitted } })).Outcome is { Kind: OutcomeKind.Done });
+            var unread = await KeepAsync(kept, ofControllers: true, async (fitted, read) =>
+                (result = await run(attempt with { Job = job with { Operation = fitted, FittedTo = read } })).Outcome
+                    is { Kind: OutcomeKind.Done });
             if (unread is not null) attempt.Context.ReportWaiting(unread);
         }
 
@@ -202,7 +203,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     }
 
     // Returns why nothing was sent; null when it was.
-    private async Task<string?> KeepAsync(ExecutionJob job, bool ofControllers, Func<DecodedOperation, Task<bool>> send)
+    private async Task<string?> KeepAsync(ExecutionJob job, bool ofControllers, Func<DecodedOperation, ContentRead?, Task<bool>> send)
     {
         var (change, record) = (job.Operation, job.Replicant!);
         using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
@@ -210,14 +211,14 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         var (changed, spared) = (ofControllers ? change.ChangedFields() : null, ofControllers ? change.SparedFields() : []);
         if (entry is null && (changed is null || (job.Decides && change.Origin == _context.Site && spared.Count == 0)))
         {
-            await send(change);
+            await send(change, null);
             return null;
         }
 
         // A deciding site's client gets the service's own error, and a refused credential has its own ways on.
         var read = await ReadAsync(job, mayReuse: entry is null);
         if (read.IsTransient && !job.Decides && read.Reply.Response is not { Status: 401 }) return read.Reply.Describe();
-        await SendSparingAsync(job, read.Document, entry, changed, spared, send);
+        await SendSparingAsync(job, read.Document, entry, changed, spared, fitted => send(fitted, read.Source));
         return null;
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
@@ -234,6 +235,10 @@ internal sealed class Preflight(
             ? new(context.Site, response.Status, ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span)), AlreadyExists: false)
             : null;
 
+    // Other services respond with 201 to an overwrite too.
+    private bool ShowsNameFree(DecodedOperation create, BufferedResponse? tried) =>
+        tried is { Status: 201 } && create.ResourceProfile is { Traits.EchoesWrites: true } && !names.HasUniqueKey(create);
+
     private async Task<PreflightRefusal?> CheckAsync(DecodedOperation create)
     {
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
@@ -253,7 +258,7 @@ internal sealed class Preflight(
                 }
 
                 // Only a POST fails when the name is in use. A PUT or a server-side apply would overwrite the other resource.
-                if (create.Method == "POST") return null;
+                if (create.Method == "POST" || ShowsNameFree(create, tried)) return null;
             }
 
             return await names.FindConflictAsync(create, deadline.Token);

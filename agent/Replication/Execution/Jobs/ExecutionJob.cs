@@ -83,6 +83,9 @@ internal sealed record ExecutionJob(
     /// <summary>The replica as it was read for this attempt, before any request; null when it was not.</summary>
     public ContentRead? Before { get; init; }
 
+    /// <summary>The read to which the request was fitted, within the replica's turn. It may show an earlier attempt's work.</summary>
+    public ContentRead? FittedTo { get; init; }
+
     /// <inheritdoc cref="RetryState.Unchanged"/>
     public BufferedResponse? Unchanged { get; init; }
 

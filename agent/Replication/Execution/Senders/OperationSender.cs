@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Revisions;
@@ -53,7 +54,7 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         ReadOnlyMemory<byte> replica = default;
         if (!job.Decides && RequestBuilder.NeedsReplica(operation))
         {
-            var read = await replicas.ReadTargetAsync(operation, cancellation);
+            var read = TargetAsFitted(job) ?? await replicas.ReadTargetAsync(operation, cancellation);
             if (WhyNotReplaced(read) is { } obstacle) return obstacle;
             if (read.Response!.Status == 200) replica = read.Response.Body;
             job = WithRevisions(job, read.Response);
@@ -96,6 +97,13 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
             }
         }
     }
+
+    // Null unless that read is the one that would be made now: of the request's own path, and in its encoding.
+    private ServiceReply? TargetAsFitted(ExecutionJob job) =>
+        job is { FittedTo: { } read, Operation: { BinaryFormat: null } operation }
+        && instance.Ids.LocalPath(operation) == read.Key.ItemPath()
+            ? read.Reply
+            : null;
 
     private bool IsJournalled(ExecutionJob job) => job.IsFoundByKey
         ? journal.Find(job.Operation.Id) is not null
