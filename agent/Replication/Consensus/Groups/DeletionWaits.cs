@@ -18,10 +18,17 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// </remarks>
 internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
 {
-    private readonly List<OperationId> _awaited = [];
+    // Each with the number of its waiters.
+    private readonly Dictionary<OperationId, int> _awaited = [];
+
+    // The operations that wait only because more precede them than are looked at.
+    private readonly HashSet<OperationId> _farBehind = [];
+
+    /// <summary>An earlier operation that comes first, or that is taken to since too many lie in between.</summary>
+    private sealed record Obstacle(OperationView Operation, bool IsUnexamined);
 
     /// <summary>The earlier operations that are waited for now. The caller holds the group's lock.</summary>
-    public IEnumerable<OperationId> Awaited => _awaited;
+    public IEnumerable<OperationId> Awaited => _awaited.Keys;
 
     /// <param name="state">The operation.</param>
     /// <param name="run">Its execution.</param>
@@ -38,7 +45,7 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
         var order = new DeletionOrder(context.Decode(operation));
         var mayRefuse = run is { Decides: true, MayBeExecuted: false, Operation.IsTakenOver: false };
         using var patience = context.GroupDeadlineIn(Bounds.DeletionWaitMaxMs, parts.Closing);
-        while (group.Read(now => Find(now, state, order)) is { } earlier)
+        for (Obstacle? obstacle = null; (obstacle = group.Read(now => Find(now, state, order, obstacle))) is { Operation: var earlier };)
         {
             var isLate = patience.Token.IsCancellationRequested;
             if (mayRefuse && (isLate || parts.Limiters.Of(state.Key.Service).WhyUnreachable is not null))
@@ -46,9 +53,7 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
 
             // The usual wait is a round trip, and no trouble: reads and other clients are not to be turned away for it.
             using var pause = context.GroupDeadlineIn(isLate ? Bounds.FollowPauseMaxMs : Bounds.RunPauseMaxMs, parts.Closing);
-            lock (group.Gate) _awaited.Add(earlier.Id);
-            await group.WaitAsync(earlier.Id, now => !now.IsOpenAt(parts.Site), pause.Token).IgnoringErrors();
-            lock (group.Gate) _awaited.Remove(earlier.Id);
+            await WaitAsync(state.Id, obstacle, pause.Token);
             parts.Closing.ThrowIfCancellationRequested();
             if (!run.IsDue) throw new OperationCanceledException();
             if (pause.Token.IsCancellationRequested) run.ReportWaiting(DeletionOrder.Describe(earlier));
@@ -62,12 +67,39 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
         return null;
     }
 
+    private async Task WaitAsync(OperationId waiter, Obstacle obstacle, CancellationToken pause)
+    {
+        var id = obstacle.Operation.Id;
+        lock (group.Gate)
+        {
+            _awaited[id] = _awaited.GetValueOrDefault(id) + 1;
+            if (obstacle.IsUnexamined) _farBehind.Add(waiter);
+        }
+
+        await group.WaitAsync(id, now => !now.IsOpenAt(parts.Site), pause).IgnoringErrors();
+        lock (group.Gate)
+        {
+            if (--_awaited[id] == 0) _awaited.Remove(id);
+            _farBehind.Remove(waiter);
+        }
+    }
+
     private bool HasFailed(OperationId id) =>
         group.Read(now => now.TryFind(id, out var found) && found.StepAt(parts.Site) == SiteStep.Failed);
 
-    private OperationView? Find(GroupState now, OperationState state, DeletionOrder order) =>
-        order.PredecessorsAmong(Candidates(now, state), earlier => (earlier.View, payloads.Find(earlier.Id)))
-            .FirstOrDefault(earlier => !IsBehind(now, earlier, state.Index))?.View;
+    private Obstacle? Find(GroupState now, OperationState state, DeletionOrder order, Obstacle? last)
+    {
+        // What precedes an earlier operation precedes a deletion too. So only the head of a long backlog looks again after each pause.
+        if (last is { IsUnexamined: true } && state.Kind == OperationKind.Delete && _farBehind.Contains(last.Operation.Id)
+            && now.TryFind(last.Operation.Id, out var awaited) && awaited.IsOpenAt(parts.Site) && !IsBehind(now, awaited, state.Index))
+        {
+            return last;
+        }
+
+        var (at, found) = order.PredecessorsAmong(Candidates(now, state).Index(), one => (one.Item.View, payloads.Find(one.Item.Id)))
+            .FirstOrDefault(one => !IsBehind(now, one.Item, state.Index));
+        return found is null ? null : new(found.View, IsUnexamined: at >= Bounds.EarlierReadMax);
+    }
 
     private IEnumerable<OperationState> Candidates(GroupState now, OperationState state)
     {
