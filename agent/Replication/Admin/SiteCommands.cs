@@ -202,7 +202,7 @@ internal sealed class SiteCommands(
         await RequireSettledSitesAsync(group, key);
 
         // The failure of a copy that this command has waited for is its result. An earlier failure is what it is to make up for.
-        var follows = how.Progress is { IsUnlimited: true } && !group.Open(open => open.Key == key && open.IsOpenAt(added)).IsEmpty;
+        var follows = how.Progress is { IsUnlimited: true } && group.OpenOf(key).Any(open => open.IsOpenAt(added));
         if (await AwaitCopyAsync(request, added, cancellation) is { } shortfall
             && (!shortfall.IsFinal || (follows && index.Find(group.Id, key)?.LocalIds.ContainsKey(added) == true)))
         {
@@ -330,8 +330,7 @@ internal sealed class SiteCommands(
         }
     }
 
-    private static OperationId? LastChangeOf(ISiteGroup group, ReplicantKey key) =>
-        group.History().LastOrDefault(operation => operation.Key == key)?.Id;
+    private static OperationId? LastChangeOf(ISiteGroup group, ReplicantKey key) => group.HistoryOf(key).LastOrDefault()?.Id;
 
     private static string Describe(List<Shortfall> lacking) => string.Join(". ", lacking.Select(site => site.Reason));
 
@@ -408,7 +407,7 @@ internal sealed class SiteCommands(
         var (group, deletion) = ((ISiteGroup?)null, (OperationView?)null);
         foreach (var former in groups.All.Where(former => former.Sites.Contains(site)))
         {
-            var last = former.History().LastOrDefault(operation => operation.Key == key && operation.Kind == OperationKind.Delete);
+            var last = former.HistoryOf(key).LastOrDefault(static operation => operation.Kind == OperationKind.Delete);
             if (last is not null && !(deletion?.AtUnixMs > last.AtUnixMs)) (group, deletion) = (former, last);
         }
 

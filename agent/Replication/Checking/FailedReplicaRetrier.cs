@@ -61,7 +61,7 @@ internal sealed class FailedReplicaRetrier(
     private async Task RetryAsync(ISiteGroup group, ReplicantRecord record)
     {
         var key = record.Key;
-        var refused = group.Open(operation => operation.Key == key && IsRetriable(operation));
+        var refused = group.OpenOf(key).RemoveAll(operation => !IsRetriable(operation));
         if (refused.IsEmpty || ResponsibleSite.ForRetry(context.Mesh.Sites, record, refused[0].Origin) != context.Site) return;
 
         var remedy = group.Traits.MayRetryLate

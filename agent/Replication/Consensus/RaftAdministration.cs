@@ -90,7 +90,7 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
     private GroupView Describe(GroupRunner runner)
     {
         var status = runner.Group!.Status;
-        var (open, diverged) = runner.Read(state => (state.OpenCount, state.Open.Count(operation => operation.IsDiverged)));
+        var (open, diverged) = runner.Read(state => (state.OpenCount, state.Failed.Count()));
         string[] problems = [status.Problem, runner.Problem, groups.RiskOf(runner.Founding)];
         string[] all = [groups.WhyNotAllowed(runner), status.Dispute, problems.FirstOrDefault(problem => problem.Length > 0, "")];
         return new GroupView(runner.Founding.Id, runner.Founding.Sites)

@@ -71,10 +71,20 @@ internal sealed class RaftGroup(
         runner.Read(state => ViewsOf(state.Open.Where(operation => filter(operation.View))));
 
     /// <inheritdoc/>
+    public ImmutableArray<OperationView> OpenOf(ReplicantKey key) => runner.Read(state => ViewsOf(state.OpenOf(key)));
+
+    /// <inheritdoc/>
+    public ImmutableArray<OperationView> Diverged() => runner.Read(static state => ViewsOf(state.Failed));
+
+    /// <inheritdoc/>
     public List<ReplicantKey> OpenKeys() => runner.Read(static state => state.OpenKeys());
 
     /// <inheritdoc/>
     public ImmutableArray<OperationView> History() => runner.Read(static state => ViewsOf(state.RecentlyFinished.Concat(state.Open)));
+
+    /// <inheritdoc/>
+    public ImmutableArray<OperationView> HistoryOf(ReplicantKey key) =>
+        runner.Read(state => ViewsOf(state.FinishedOf(key).Concat(state.OpenOf(key))));
 
     /// <inheritdoc/>
     public string? WhyWaiting(OperationId id) => StateOf(id) is { } operation ? runner.WhyWaiting(operation) : null;

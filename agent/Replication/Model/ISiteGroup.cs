@@ -33,6 +33,9 @@ internal interface IOperationBacklog
     /// <summary>The operations that are unfinished or have diverged, and that pass a filter, oldest first.</summary>
     ImmutableArray<OperationView> Open(Func<OperationView, bool> filter);
 
+    /// <summary>Those of <see cref="Open"/> that are on a replicant.</summary>
+    ImmutableArray<OperationView> OpenOf(ReplicantKey key) => Open(operation => operation.Key == key);
+
     /// <summary>The replicants of all that <see cref="Open"/> can return, and perhaps more. It makes no views.</summary>
     List<ReplicantKey> OpenKeys();
 
@@ -42,12 +45,14 @@ internal interface IOperationBacklog
     /// <summary>The operations that have finished lately, followed by the open ones.</summary>
     ImmutableArray<OperationView> History();
 
+    /// <summary>Those of <see cref="History"/> that are on a replicant.</summary>
+    ImmutableArray<OperationView> HistoryOf(ReplicantKey key) => History().RemoveAll(operation => operation.Key != key);
+
     /// <summary>
     /// When the newest operation on a replicant entered that this site has applied, as far as that is remembered; else 0.
     /// </summary>
     long LastAppliedUnixMs(ReplicantKey key, string site) =>
-        History().Where(one => one.Key == key && one.HasRenewedAt(site))
-            .Select(static one => one.AtUnixMs).DefaultIfEmpty().Max();
+        HistoryOf(key).Where(one => one.HasRenewedAt(site)).Select(static one => one.AtUnixMs).DefaultIfEmpty().Max();
 
     /// <summary>
     /// The values that users have set, and that this site's replica must have; null where the protocol records no values.

@@ -21,7 +21,7 @@ internal sealed class NeedWithdrawal(
 
     /// <summary>The recent operations on a need.</summary>
     public List<OperationId> OperationsOf(NeedFinding found) => finder.RecordOf(found.Need.Key) is { } record
-        ? [.. groups.Find(record.Group)?.History().Where(one => one.Key == record.Key && !one.IsRefused).Select(static one => one.Id) ?? []]
+        ? [.. groups.Find(record.Group)?.HistoryOf(record.Key).Where(static one => !one.IsRefused).Select(static one => one.Id) ?? []]
         : [];
 
     /// <param name="found">The need as it was before it was brought.</param>

@@ -89,7 +89,7 @@ internal sealed class RepairExecutor
 
     /// <summary>Gives up the operations on a replicant that have failed at some sites.</summary>
     public static Task SkipFailedAsync(ISiteGroup group, ReplicantKey key, ImmutableArray<string> sites, CancellationToken cancellation) =>
-        SupersededFailures.SkipAsync(group, group.Open(open => open.Key == key && open.IsDiverged), sites, cancellation);
+        SupersededFailures.SkipAsync(group, group.OpenOf(key).RemoveAll(static open => !open.IsDiverged), sites, cancellation);
 
     /// <summary>Why a create may not take the resources of its name at other sites for its replicas; null when they are equal.</summary>
     public async Task<Problem?> WhyNotEqualAsync(DecodedOperation create, IEnumerable<string> sites)

@@ -125,7 +125,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         ISiteGroup group, ReplicantKey key, string site, CommandProgress? progress, CancellationToken cancellation)
     {
         progress?.Enter(Phase.Waiting, [site], () => context.DescribeUnreachable([site]));
-        foreach (var copy in group.Open(open => open.Key == key && IsCopy(open)))
+        foreach (var copy in group.OpenOf(key).Where(IsCopy))
         {
             Watch(copy, progress);
             var last = await group.WaitAsync(copy, now => now.StepAt(site) != SiteStep.Pending, cancellation);
@@ -138,7 +138,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
 
     /// <summary>What to do about a site whose copy has failed. No repair sends data that a service has refused, but a retry does.</summary>
     public static string AdviseOnCopy(ISiteGroup group, ReplicantKey key, string site) =>
-        (group.Open(open => open.Key == key && IsCopy(open) && !open.IsRepair && open.StepAt(site) == SiteStep.Failed) is [var failed, ..]
+        (group.OpenOf(key).FirstOrDefault(open => IsCopy(open) && !open.IsRepair && open.StepAt(site) == SiteStep.Failed) is { } failed
             ? $"Fix the cause, run 'cheops operations retry {failed.Id} --site {site}', and repeat the command"
             : "Fix the cause, and repeat the command")
         + $". To give up, run {key.Advice("remove-site", site)}";

@@ -130,7 +130,7 @@ internal sealed class ShareRebalancer
 
     // A site may create its replica after a move. Only the former group records that, so the record's silence proves nothing.
     private static bool HasReportedNoReplica(ISiteGroup group, ReplicantKey key, string site) =>
-        group.History().LastOrDefault(operation => operation.Key == key && operation.ResultAt(site) is not null)
+        group.HistoryOf(key).LastOrDefault(operation => operation.ResultAt(site) is not null)
             ?.ResultAt(site)!.Status == ServiceResult.NoReplica;
 
     // A site that speaks another version of the link protocol is not lost.

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using CsCheck;
 
@@ -43,6 +45,63 @@ public sealed class GroupStateTests
         Assert.DoesNotContain(Apply(here, 2, outcome), effect => effect is Execute);
         Assert.False(Apply(there, 2, outcome).OfType<Execute>().Single().Decides);
         Assert.Equal("Site1=applied; Site2=pending; Site3=pending", there.Open.Single().View.Describe());
+    }
+
+    [Fact]
+    public void What_is_looked_up_for_a_replicant_is_what_a_search_of_all_operations_finds()
+    {
+        var (state, random, index) = (new GroupState("Site1", Sites), new Random(1), 0L);
+        string[] names = ["", .. Enumerable.Range(0, 40).Select(static number => $"n{number}")];
+        for (var step = 1; step <= 14_000; step++)
+        {
+            var open = state.Open.ToList();
+            var entry = open.Count < 30 ? Proposal(step) : NextOf(open[random.Next(open.Count)]);
+            if (entry is not null) Apply(state, ++index, entry);
+            var key = new ReplicantKey("shop", "/items", names[random.Next(names.Length)]);
+            Assert.True(state.Open.Where(one => one.Key == key).SequenceEqual(state.OpenOf(key)));
+            Assert.True(state.RecentlyFinished.Where(one => one.Key == key).SequenceEqual(state.FinishedOf(key)));
+            Assert.True(state.Open.Where(static one => one.IsDiverged).SequenceEqual(state.Failed));
+        }
+
+        Assert.Equal(Bounds.OperationsFinishedKept, state.RecentlyFinished.Count());
+
+        ProposedEntry Proposal(int number) => names[random.Next(names.Length)] is var name && name.Length == 0
+            ? new(Make(number, name))
+            : new(Make(number, name, (OperationKind)random.Next(1, 4)));
+
+        GroupEntry? NextOf(OperationState operation)
+        {
+            var site = Sites[random.Next(Sites.Length)];
+            if (operation.StepAt(site) == SiteStep.Failed)
+                return new ResolvedEntry(operation.Id, site, random.Next(2) == 0 ? Resolve.Retry : Resolve.Skip, "");
+            if (state.QueueOf(operation.Key).TakeWhile(one => one != operation).Any(one => one.IsOpenAt(site))) return null;
+            if (operation.Decision is not null)
+                return new AppliedEntry(operation.Id, site, random.Next(5) == 0 ? SiteResult.Failed : SiteResult.Applied, Fine);
+            return site == "Site1" ? new OutcomeEntry(operation.Id, site, Decision.Accepted, $"made{operation.Id}", Fine) : null;
+        }
+    }
+
+    [Fact]
+    public void The_paths_of_a_backlog_yield_the_operations_above_and_below_one_and_none_beside_it()
+    {
+        string[] collections = ["", "/", "/a", "/a/1", "/a/1/", "/a/10", "/a/1-b", "/a/1/b", "/a/1/b/1", "/a/1/b/2/c", "/a/x%20y/b", "/b"];
+        string[] ids = ["", "1", "10", "2", "a", "b", "x y"];
+        var (paths, open, random) = (new OpenPaths(), new Dictionary<long, ReplicantKey>(), new Random(1));
+        for (var step = 0; step < 2_000; step++)
+        {
+            var (index, key) = (random.Next(100), AnyKey());
+            if (random.Next(3) > 0) paths.Add((index, 0), open[index] = key);
+            else if (open.Remove(index)) paths.Remove((index, 0));
+
+            var (asked, before) = (AnyKey(), random.Next(100));
+            Assert.Equal(Earlier(other => asked.IsBelow(other)), paths.Above(asked, before).Select(static place => place.Index).Order());
+            Assert.Equal(Earlier(other => other.IsBelow(asked)), paths.Below(asked, before).Select(static place => place.Index).Order());
+
+            IEnumerable<long> Earlier(Func<ReplicantKey, bool> isNested) =>
+                open.Where(one => one.Key < before && isNested(one.Value)).Select(static one => one.Key).Order();
+        }
+
+        ReplicantKey AnyKey() => new(random.Next(5) > 0 ? "shop" : "shop2", random.GetItems(collections, 1)[0], random.GetItems(ids, 1)[0]);
     }
 
     [Fact]

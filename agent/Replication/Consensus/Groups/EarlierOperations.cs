@@ -57,17 +57,15 @@ internal sealed class EarlierOperations(
         if (!decides && operation.Kind == OperationKind.Create && context.IsOfRun(operation))
             return FindNeeded(operation) is { } needed ? new(needed, decides) : null;
         if (context.ResourceOf(key, operation.Resource) is not { Collection.IsConvention: true }) return null;
-        if (!ServiceFilter(decides)(key.Service) || !group.Read(now => OpenBefore(now).Any())) return null;
+        if (!ServiceFilter(decides)(key.Service) || !group.Read(HasOpenBefore)) return null;
 
         var above = operation.Method == "POST" ? parts.Index.FindAbove(key.Service, Encoding.UTF8.GetBytes(key.Collection)) : null;
-        var earlier = group.Read(now => OpenBefore(now).FirstOrDefault(open =>
-            NestedPaths.MayOverlap(operation, open.View, above?.Record?.Key) && IsInOrder(open) && !TryOvertake(open)));
+        var earlier = group.Read(now =>
+            NestedPaths.Overlapping(now, operation, above?.Record?.Key).FirstOrDefault(open => IsInOrder(open) && !TryOvertake(open)));
         return earlier is null ? null : new(earlier.Id, decides, IsForOrder: true);
 
-        // One that is undecided or in doubt counts, since the other sites execute it first if it is accepted.
-        IEnumerable<OperationState> OpenBefore(GroupState now) =>
-            now.OpenBefore(operation.Position, key.Service, areDeletions: false).Take(Bounds.NestedEarlierMax)
-                .Concat(now.OpenBefore(operation.Position, key.Service, areDeletions: true).Take(Bounds.NestedEarlierMax));
+        bool HasOpenBefore(GroupState now) => now.OpenBefore(operation.Position, key.Service, areDeletions: false).Any()
+            || now.OpenBefore(operation.Position, key.Service, areDeletions: true).Any();
     }
 
     /// <summary>Waits until an operation is done here or, at a deciding site, until its service is unreachable.</summary>

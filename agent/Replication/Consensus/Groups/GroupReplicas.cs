@@ -158,7 +158,7 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
         if (parts.Index.Find(founding.Id, key)?.LocalIds.Values.All(id => mayBeAction && id == key.MetaId) != true) return;
 
         // A failed operation stays open, since a person may retry it.
-        if (state.QueueOf(key).Count == 0 && state.MoveOf(key) is null && !state.Open.Any(open => open.Key == key))
+        if (state.QueueOf(key).Count == 0 && state.MoveOf(key) is null && !state.OpenOf(key).Any())
             parts.Index.Remove(founding.Id, key);
     }
 

@@ -119,7 +119,7 @@ internal sealed class LapseDetector(
         var queue = group.Now.QueueOf(key);
         return queue.FirstOrDefault(one => one.Index == index && one.IsAcceptedCreate && one.IsOpenAt(_site)) is { } copy
             && (queue.Any(IsEarlierChange)
-                || group.Now.RecentlyFinished.Any(one => one.Key == key && IsEarlierChange(one) && one.View.AtUnixMs > copy.View.AtUnixMs));
+                || group.Now.FinishedOf(key).Any(one => IsEarlierChange(one) && one.View.AtUnixMs > copy.View.AtUnixMs));
 
         bool IsEarlierChange(OperationState one) => one.Index < index && one is { Kind: OperationKind.Update, IsRefused: false };
     }

@@ -1,4 +1,4 @@
-using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
@@ -10,12 +10,15 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// </summary>
 internal static class NestedPaths
 {
-    /// <summary>Whether an operation may change what an earlier one changes, although their keys differ.</summary>
+    /// <summary>The earlier operations that are open here, and may change what an operation changes, although their keys differ.</summary>
+    /// <remarks>One that is undecided or in doubt counts, since the other sites execute it first if it is accepted.</remarks>
+    /// <param name="state">The group's state.</param>
     /// <param name="operation">The operation.</param>
-    /// <param name="earlier">The earlier one.</param>
-    /// <param name="above">The replicant that the operation's path is below; null for none.</param>
-    public static bool MayOverlap(OperationView operation, OperationView earlier, ReplicantKey? above) =>
-        earlier.Key.Service == operation.Key.Service
-        && (operation.Key.IsBelow(earlier.Key) || earlier.Key.IsBelow(operation.Key)
-            || (above is not null && operation.Method == "POST" && earlier.Method == "POST" && earlier.Key.IsBelow(above)));
+    /// <param name="above">For a POST, the replicant that its path is below; else null.</param>
+    public static IEnumerable<OperationState> Overlapping(GroupState state, OperationView operation, ReplicantKey? above)
+    {
+        var (key, before) = (operation.Key, operation.Position);
+        var nested = state.OpenBelow(key, before).Concat(state.OpenAbove(key, before));
+        return above is null ? nested : state.OpenBelow(above, before).Where(static open => open.View.Method == "POST").Concat(nested);
+    }
 }

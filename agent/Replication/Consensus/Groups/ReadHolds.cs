@@ -132,8 +132,8 @@ internal sealed class ReadHolds(
     // A request below the item that no profile describes has a queue of its own, and may have changed the item.
     private List<OperationState> PossibleActionsOn(ReplicantKey key, long before) =>
     [
-        .. group.Now.OpenBefore(before, key.Service, areDeletions: false).Take(Bounds.NestedEarlierMax).Where(open =>
-            open.Decision == Decision.Accepted && open.Key.IsBelow(key)
+        .. group.Now.OpenBelow(key, before).Take(Bounds.NestedEarlierMax).Where(open =>
+            open is { Decision: Decision.Accepted, Kind: not OperationKind.Delete }
             && parts.Shared.Context.ResourceOf(open.Key, open.View.Resource) is { Collection.IsConvention: true }),
     ];
 

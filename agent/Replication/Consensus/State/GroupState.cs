@@ -66,6 +66,9 @@ public sealed class GroupState
     /// <summary>The operations that have finished at all sites, and have failed at one at some time.</summary>
     public IEnumerable<OperationState> Diverged => _queues.Diverged;
 
+    /// <inheritdoc cref="OperationQueues.Failed"/>
+    public IEnumerable<OperationState> Failed => _queues.Failed;
+
     /// <summary>The operations that have finished last, oldest first.</summary>
     public IEnumerable<OperationState> RecentlyFinished => _queues.RecentlyFinished;
 
@@ -196,6 +199,12 @@ public sealed class GroupState
     /// <summary>A replicant's unfinished operations, in order.</summary>
     public IReadOnlyList<OperationState> QueueOf(ReplicantKey key) => _queues.Of(key);
 
+    /// <inheritdoc cref="OperationQueues.OpenOf"/>
+    public IEnumerable<OperationState> OpenOf(ReplicantKey key) => _queues.OpenOf(key);
+
+    /// <inheritdoc cref="OperationQueues.FinishedOf"/>
+    public IReadOnlyList<OperationState> FinishedOf(ReplicantKey key) => _queues.FinishedOf(key);
+
     /// <summary>A replicant's operations that have failed at some site, and are not resolved.</summary>
     public OperationState[] FailedOf(ReplicantKey key) => OpenCount == 0
         ? []
@@ -216,8 +225,7 @@ public sealed class GroupState
         QueueOf(key).Any(operation => operation.Kind == OperationKind.Create && operation.IsOpenAt(site));
 
     /// <summary>Whether a site's service has refused an operation on a replicant, so that its replica differs from the others.</summary>
-    public bool HasDiverged(ReplicantKey key, string site) =>
-        Open.Any(operation => operation.Key == key && operation.StepAt(site) == SiteStep.Failed);
+    public bool HasDiverged(ReplicantKey key, string site) => OpenOf(key).Any(operation => operation.StepAt(site) == SiteStep.Failed);
 
     /// <summary>Whether an operation concerns an earlier replicant than the one that has the name now.</summary>
     /// <remarks>
@@ -274,6 +282,12 @@ public sealed class GroupState
     /// <inheritdoc cref="LocalProgress.OpenBefore"/>
     public IEnumerable<OperationState> OpenBefore(long before, string service, bool areDeletions) =>
         _progress.OpenBefore(before, service, areDeletions);
+
+    /// <inheritdoc cref="LocalProgress.OpenAbove"/>
+    public IEnumerable<OperationState> OpenAbove(ReplicantKey key, long before) => _progress.OpenAbove(key, before);
+
+    /// <inheritdoc cref="LocalProgress.OpenBelow"/>
+    public IEnumerable<OperationState> OpenBelow(ReplicantKey key, long before) => _progress.OpenBelow(key, before);
 
     /// <summary>The operations that have ended here since <see cref="DoneHere"/> had a value, as far as they are remembered.</summary>
     public IEnumerable<OperationState> DoneSince(long count) => _progress.DoneSince(count);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
@@ -17,6 +18,7 @@ internal sealed class LocalProgress(string self, OperationQueues queues)
 
     private readonly Dictionary<string, SortedSet<(long Index, int Part)>> _pendingByService = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Service, bool AreDeletions), SortedSet<(long Index, int Part)>> _open = [];
+    private readonly OpenPaths _paths = new();
     private readonly Queue<OperationState> _recentlyDone = [];
 
     /// <summary>The number of accepted operations that have ended at this site, with any result.</summary>
@@ -44,9 +46,16 @@ internal sealed class LocalProgress(string self, OperationQueues queues)
     /// <remarks>Those that are undecided or in doubt are among them.</remarks>
     public IEnumerable<OperationState> OpenBefore(long before, string service, bool areDeletions) =>
         _open.GetValueOrDefault((service, areDeletions)) is { Count: > 0 } open && open.Min.Index < before
-            ? open.GetViewBetween(open.Min, (before - 1, int.MaxValue)).Reverse()
-                .Select(queues.OpenAt).OfType<OperationState>().Where(operation => operation.IsOpenAt(self))
+            ? OpenAt(open.GetViewBetween(open.Min, (before - 1, int.MaxValue)).Reverse())
             : [];
+
+    /// <summary>The operations that precede an index, are open at this site, and are on a replicant above a key.</summary>
+    public IEnumerable<OperationState> OpenAbove(ReplicantKey key, long before) =>
+        OpenAt(_paths.Above(key, before)).Where(operation => key.IsBelow(operation.Key));
+
+    /// <summary>The operations that precede an index, are open at this site, and are below a replicant.</summary>
+    public IEnumerable<OperationState> OpenBelow(ReplicantKey key, long before) =>
+        OpenAt(_paths.Below(key, before)).Where(operation => operation.Key.IsBelow(key));
 
     public IEnumerable<OperationState> DoneSince(long count) =>
         _recentlyDone.TakeLast((int)Math.Min(DoneCount - count, _recentlyDone.Count));
@@ -60,8 +69,15 @@ internal sealed class LocalProgress(string self, OperationQueues queues)
         var service = operation.Key.Service;
         var sort = (service, operation.Kind == OperationKind.Delete);
         if (!_open.TryGetValue(sort, out var open)) _open[sort] = open = [];
-        if (operation.IsOpenAt(self)) open.Add(operation.Place);
-        else open.Remove(operation.Place);
+        if (operation.IsOpenAt(self))
+        {
+            open.Add(operation.Place);
+            _paths.Add(operation.Place, operation.Key);
+        }
+        else if (open.Remove(operation.Place))
+        {
+            _paths.Remove(operation.Place);
+        }
 
         if (!_pendingByService.TryGetValue(service, out var pending)) _pendingByService[service] = pending = [];
         if (operation.Decision == Decision.Accepted && operation.StepAt(self) == SiteStep.Pending)
@@ -75,4 +91,7 @@ internal sealed class LocalProgress(string self, OperationQueues queues)
         _recentlyDone.Enqueue(operation);
         if (_recentlyDone.Count > DoneLatelyKept) _recentlyDone.Dequeue();
     }
+
+    private IEnumerable<OperationState> OpenAt(IEnumerable<(long Index, int Part)> places) =>
+        places.Select(queues.OpenAt).OfType<OperationState>().Where(operation => operation.IsOpenAt(self));
 }

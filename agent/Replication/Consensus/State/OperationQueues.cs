@@ -17,6 +17,10 @@ internal sealed class OperationQueues
     private readonly SortedDictionary<(long Index, int Part), OperationState> _open = [];
     private readonly Dictionary<ReplicantKey, List<OperationState>> _diverged = [];
     private readonly Queue<OperationState> _finished = [];
+    private readonly Dictionary<ReplicantKey, List<OperationState>> _finishedByKey = [];
+
+    // The open operations that have failed at a site at some time. They are asked for at each heartbeat, also beside a long backlog.
+    private readonly SortedDictionary<(long Index, int Part), OperationState> _failed = [];
 
     public IEnumerable<OperationState> Open => _open.Values;
 
@@ -28,6 +32,9 @@ internal sealed class OperationQueues
     public IEnumerable<OperationState> RecentlyFinished => _finished;
 
     public IEnumerable<OperationState> Diverged => _diverged.Values.SelectMany(static operations => operations);
+
+    /// <summary>The open operations that have failed at a site, finished or not, in log order.</summary>
+    public IEnumerable<OperationState> Failed => _failed.Values.Where(static operation => operation.IsDiverged);
 
     /// <summary>The first operation of each queue.</summary>
     public IEnumerable<OperationState> Heads => _queues.Values.Select(static queue => queue[0]);
@@ -47,10 +54,32 @@ internal sealed class OperationQueues
     /// <summary>The queue that an operation belongs to, whether or not it is in it.</summary>
     public IReadOnlyList<OperationState> Of(OperationState operation) => Of(QueueKey(operation));
 
+    /// <summary>Those of <see cref="Open"/> that are on a replicant, in log order.</summary>
+    public IEnumerable<OperationState> OpenOf(ReplicantKey key)
+    {
+        // Each create without a meta-id has a queue of its own.
+        if (key.MetaId.Length == 0) return Open.Where(operation => operation.Key == key);
+        IEnumerable<OperationState> open = _diverged.TryGetValue(key, out var diverged)
+            ? Of(key).Union(diverged.Where(operation => OpenAt(operation.Place) == operation))
+            : Of(key);
+        return open.OrderBy(static operation => operation.Place);
+    }
+
+    /// <summary>Those of <see cref="RecentlyFinished"/> that are on a replicant, in the same order.</summary>
+    public IReadOnlyList<OperationState> FinishedOf(ReplicantKey key) =>
+        _finishedByKey.TryGetValue(key, out var finished) ? finished : Array.Empty<OperationState>();
+
+    /// <summary>Must follow every change of an open operation's steps that may be a failure.</summary>
+    public void NoteIfFailed(OperationState operation)
+    {
+        if (operation.IsDiverged) _failed[operation.Place] = operation;
+    }
+
     /// <summary>Opens and queues an operation that the entry at <paramref name="index"/> brings.</summary>
     public void Add(OperationState operation, long index)
     {
         _byId[operation.Id] = _open[operation.Place] = operation;
+        NoteIfFailed(operation);
         var queue = QueueFor(operation);
 
         // The deletion that the end of a move brings has its place where the move began, since the replicant may be back by then.
@@ -77,6 +106,7 @@ internal sealed class OperationQueues
     public void ImportDiverged(OperationState operation)
     {
         _byId[operation.Id] = _open[operation.Place] = operation;
+        NoteIfFailed(operation);
         AddDiverged(operation);
     }
 
@@ -131,13 +161,21 @@ internal sealed class OperationQueues
     public void Close(OperationState operation)
     {
         _open.Remove(operation.Place);
+        _failed.Remove(operation.Place);
         Remember(operation);
     }
 
     private void Remember(OperationState finished)
     {
         _finished.Enqueue(finished);
-        if (_finished.Count > Bounds.OperationsFinishedKept) _byId.Remove(_finished.Dequeue().Id);
+        if (!_finishedByKey.TryGetValue(finished.Key, out var ofKey)) _finishedByKey[finished.Key] = ofKey = new(1);
+        ofKey.Add(finished);
+        if (_finished.Count <= Bounds.OperationsFinishedKept) return;
+
+        var oldest = _finished.Dequeue();
+        _byId.Remove(oldest.Id);
+        if (_finishedByKey[oldest.Key] is { Count: > 1 } several) several.RemoveAt(0);
+        else _finishedByKey.Remove(oldest.Key);
     }
 
     private List<OperationState> QueueFor(OperationState operation)

@@ -342,6 +342,7 @@ internal sealed class OperationTransitions(
     {
         effects.Add(new StepChanged(operation));
         progress.Track(operation);
+        queues.NoteIfFailed(operation);
 
         // A site that was removed has no step of its own. It reads such a deletion when it comes back.
         var isDoneHere = operation.StepAt(self) == SiteStep.Removed

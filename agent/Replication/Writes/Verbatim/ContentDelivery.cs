@@ -174,7 +174,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
         using var deadline = _context.DeadlineIn(_context.TimeoutMs(Timeouts.ProbeMs, 4));
         try
         {
-            foreach (var failed in write.Group.Open(open => open.Key == done.Key && open.IsDiverged && open.Position < done.Position))
+            foreach (var failed in write.Group.OpenOf(done.Key).Where(open => open.IsDiverged && open.Position < done.Position))
             {
                 foreach (var site in done.Sites.Where(at => failed.StepAt(at) == SiteStep.Failed && done.StepAt(at) == SiteStep.Applied))
                     await write.Group.ResolveAsync(new(failed.Id, site, Resolve.Skip) { IsSuperseded = true }, deadline.Token);

@@ -30,6 +30,22 @@ public sealed class SiteRepairTests : CheckedShops
         AssertFindings("");
     }
 
+    // Each site asks this twice for each replicant that a repair compares.
+    [Fact]
+    public async Task A_look_at_what_a_site_has_applied_last_costs_no_more_beside_other_replicants_operations()
+    {
+        await CreateAsync();
+        var replication = Sites["Site2"].Replication!;
+        var record = replication.Index.Find(new("shop", "/items", "tea"))!;
+        var group = replication.Protocol.Find(record.Group)!;
+        long Cost() => Allocations.LeastOf(() => Assert.NotEqual(0, group.LastAppliedUnixMs(record.Key, "Site2")));
+        var alone = Cost();
+
+        for (var number = 0; number < 200; number++) await CreateAsync("&", $"/items/item{number}");
+
+        Assert.InRange(Cost(), 0, alone);
+    }
+
     [Fact]
     public async Task Replicants_that_the_time_limit_has_left_out_count_neither_as_checked_nor_as_wrong()
     {
