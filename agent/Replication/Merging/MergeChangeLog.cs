@@ -20,7 +20,7 @@ internal sealed class MergeChangeLog(MergeGroup group, MergeBacklog backlog, Ste
 
     /// <inheritdoc/>
     public override bool HasReceived(IReadOnlyList<LogPlace> places) =>
-        group.Store.Read(() => places.All(place => group.Store.Seen[place.Writer] >= place.Number));
+        group.Store.Read(() => group.Store.LongTransaction is null && places.All(place => group.Store.Seen[place.Writer] >= place.Number));
 
     /// <inheritdoc/>
     public override async Task<IReadOnlyList<LogPlace>> AskForEndAsync(string? site, CancellationToken cancellation)

@@ -136,6 +136,8 @@ internal sealed class MergeGroup : ISiteGroup
     {
         lock (Store.Gate)
         {
+            if (Store.LongTransaction is not null) return Task.CompletedTask;
+
             Partners.Tick();
             Routes.Tick();
             _gatheredTicks = Routes.IsTree && !_seenAtTick.Covers(Store.Seen) ? (_gatheredTicks + 1) % (MergeGatherTicksMax + 1) : 0;
@@ -162,14 +164,8 @@ internal sealed class MergeGroup : ISiteGroup
         if (_parts.Context.Disk.State == DiskState.Stalled) throw new IOException($"the disk of {_parts.Site} is stalled");
         if (Store.Problem is not null) await Store.SyncAsync();
 
-        var seen = VersionVector.Empty;
-        Store.Transact(() =>
-        {
-            if (new RevivedReplicas(_parts, Roster.IsAway).Watch(() => transfer.ApplyTo(Store)))
-                _parts.Context.Events.Publish(new RecordsAreLost(Sites));
-            PeerOf(site)!.Heard(transfer.Seen);
-            seen = Store.Seen;
-        });
+        await await Store.ReadWholeAsync(() => ApplyAsync(PeerOf(site)!, transfer));
+        var seen = Store.Read(() => Store.Seen);
         await Store.SyncAsync();
         return seen;
     }
@@ -350,6 +346,34 @@ internal sealed class MergeGroup : ISiteGroup
         Store.Read(() => _backlog.Locate(id)?.Slot ?? Store.WithIntent.FirstOrDefault(slot => slot.Intent!.Request.Id == id)) is { } waiting
             ? waiting.Waiting ?? _parts.Instance.Limiters.Of(waiting.Key.Service).WhyUnreachable
             : null;
+
+    // The caller holds the group's lock.
+    private Task ApplyAsync(PeerSync sender, Transfer transfer)
+    {
+        var revived = new RevivedReplicas(_parts, Roster.IsAway);
+        if (transfer.StepsFor(Store) is { } steps)
+        {
+            return Store.TransactInStepsAsync(
+                steps.Select(step => (Action)(() => Take(step))).Append(() => sender.Heard(transfer.Seen)), transfer.Seen.Highest);
+        }
+
+        Store.Transact(() =>
+        {
+            revived.Watch(() =>
+            {
+                if (transfer.ApplyTo(Store)) _parts.Context.Events.Publish(new RecordsAreLost(Sites));
+            });
+            sender.Heard(transfer.Seen);
+        });
+        return Task.CompletedTask;
+
+        // The next tick would look for the conflicts of all records at once.
+        void Take(Action step)
+        {
+            revived.Watch(step);
+            Conflicts.Refresh();
+        }
+    }
 
     // It goes on when the client has stopped waiting.
     private async Task<ExecutionOutcome> MakeAsync(Turn turn, ReplicantKey subject, DecodedOperation operation)

@@ -97,6 +97,8 @@ internal sealed class RecordMirror
         List<OperationId> noted;
         lock (_store.Gate)
         {
+            if (_store.LongTransaction is not null) return;
+
             foreach (var key in _stale.ToList()) Update(key);
             (released, _released, noted) = (_released, [], _parts.Journal.NotedOf(_store.Id));
             foreach (var slot in noted.Count > 0 ? _store.Slots : [])

@@ -127,7 +127,7 @@ internal sealed class SiteDisk(World world, Random chance, DiskCondition conditi
         var storage = new MergeStorage(Reopen, Exists: _merges is not null) { Shelf = new MemoryShelf() };
         if (world.Scenario.HasDisasters) storage = storage with { Incarnation = $"{Renewals}", IsCopy = isCopy };
         var isEarly = world.Scenario.Seed % 2 != 0 || world.Scenario.ReclaimsLogs;
-        return isEarly ? storage with { TailSizeMax = 2_000, LogSlack = 4_000, InMemorySizeMax = 0 } : storage;
+        return isEarly ? storage with { TailSizeMax = 2_000, LogSlack = 4_000, InMemorySizeMax = 0, StepRecordsMax = 1 } : storage;
 
         IOperationLog Reopen(LogRecordVisitor visit, Action<LogDamage?>? damaged)
         {

@@ -11,8 +11,8 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// </remarks>
 internal sealed class RevivedReplicas(StepParts parts, bool wasRemoved)
 {
-    /// <summary>Applies a transfer, under the group's lock.</summary>
-    public bool Watch(Func<bool> apply)
+    /// <summary>Applies a transfer, or a step of one, under the group's lock.</summary>
+    public void Watch(Action apply)
     {
         Action<RecordSlot, Fact?, Fact?> note = (_, former, now) =>
         {
@@ -25,7 +25,7 @@ internal sealed class RevivedReplicas(StepParts parts, bool wasRemoved)
         parts.Store.FactChanged += note;
         try
         {
-            return apply();
+            apply();
         }
         finally
         {

@@ -48,7 +48,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
     /// <returns>The client's refusal; null when the deletion may be made.</returns>
     public async Task<ExecutionOutcome?> PassDeletionAsync(DecodedOperation deletion, CancellationToken cancellation)
     {
-        var arrived = _store.Read(() => _store.Seen);
+        var arrived = await _store.ReadWholeAsync(() => _store.Seen);
         using var patience = parts.Context.DeadlineIn(Timeouts.MergeDeletionMs, cancellation);
         while (true)
         {
@@ -79,9 +79,13 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
     private async Task StartWokenAsync()
     {
         await Scheduling.Yield();
-        List<RecordSlot> woken;
-        lock (_store.Gate) (woken, _woken) = ([.. _woken.OrderBy(_prerequisites.RankOf)], []);
-        foreach (var slot in woken) _ = RunAsync(new(slot));
+        foreach (var slot in await _store.ReadWholeAsync(TakeWoken)) _ = RunAsync(new(slot));
+
+        List<RecordSlot> TakeWoken()
+        {
+            (var woken, _woken) = (_woken, []);
+            return [.. woken.OrderBy(_prerequisites.RankOf)];
+        }
     }
 
     private async Task RunAsync(Work work)
@@ -173,6 +177,13 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         var isTakenOut = false;
         lock (_store.Gate)
         {
+            // What a step needs first may be among the records that are still to be merged.
+            if ((work.Prerequisite = _store.LongTransaction) is not null)
+            {
+                slot.Waiting = "the records of another site are being merged";
+                return false;
+            }
+
             Choose(work);
             switch (work.Step)
             {

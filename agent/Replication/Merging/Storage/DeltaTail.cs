@@ -40,6 +40,9 @@ internal sealed class DeltaTail(int sizeMax)
     /// <summary>Notes what this site has got without its deltas.</summary>
     public void Skip(VersionVector missed) => _dropped = _dropped.With(missed);
 
+    /// <summary>Whether it has all deltas that a site lacks.</summary>
+    public bool Reaches(VersionVector seen) => seen.Covers(_dropped);
+
     public void DropWhile(Func<Dot, bool> isDropped)
     {
         for (; _first < _deltas.Count && _deltas[_first] is { } oldest && isDropped(oldest.Dot); _deltas[_first++] = null)

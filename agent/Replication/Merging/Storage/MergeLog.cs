@@ -35,6 +35,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     private TaskCompletionSource? _next;
     private Task _last = Task.CompletedTask;
     private bool _isWriting;
+    private int _holds;
     private IOperationLog? _log;
     private (KeySet Keys, AesGcm Cipher)? _cipher;
     private KeySet? _onlyKeys;
@@ -112,13 +113,31 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
             if (_waiting.Count == 0) return _last;
 
             durable = (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-            if (_isWriting) return durable;
+            if (_isWriting || _holds > 0) return durable;
 
             _isWriting = true;
         }
 
         _ = WriteAsync();
         return durable;
+    }
+
+    /// <summary>Begins no batch until <see cref="Release"/>, so that a crash leaves all frames until then or none.</summary>
+    public void Hold()
+    {
+        lock (_gate) _holds++;
+    }
+
+    /// <summary>Ends a <see cref="Hold"/>.</summary>
+    public void Release()
+    {
+        lock (_gate)
+        {
+            if (--_holds > 0 || _isWriting || _next is null) return;
+            _isWriting = true;
+        }
+
+        _ = WriteAsync();
     }
 
     /// <summary>Makes nothing durable any more, since a transaction may be half done. The next start has what is durable.</summary>
@@ -187,7 +206,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
             TaskCompletionSource durable;
             lock (_gate)
             {
-                if (!(_isWriting = _next is not null)) return;
+                if (!(_isWriting = _next is not null && _holds == 0)) return;
 
                 (frames, durable, _last, _waiting, _next) = (_waiting, _next!, _next!.Task, [], null);
             }

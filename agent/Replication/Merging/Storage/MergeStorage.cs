@@ -19,6 +19,9 @@ internal sealed record MergeStorage(Func<LogRecordVisitor, Action<LogDamage?>?, 
     /// <summary>Bytes of a group's resting records that stay in memory for a few seconds. Decoded they take six times as much.</summary>
     private const int MergeInMemorySizeMax = 2 * 1024 * 1024;
 
+    /// <summary>Records that a transfer reads or merges while it holds the group's lock once: some 10 ms.</summary>
+    private const int MergeStepRecordsMax = 128;
+
     /// <summary>Small pages and segments, since the log is compacted often. They cannot change for a log that exists.</summary>
     public static OperationLogOptions Options { get; } = new()
     {
@@ -44,6 +47,9 @@ internal sealed record MergeStorage(Func<LogRecordVisitor, Action<LogDamage?>?, 
 
     /// <inheritdoc cref="MergeTailSizeMax"/>
     public int TailSizeMax { get; init; } = MergeTailSizeMax;
+
+    /// <inheritdoc cref="MergeStepRecordsMax"/>
+    public int StepRecordsMax { get; init; } = MergeStepRecordsMax;
 
     /// <inheritdoc cref="MergeLogSlack"/>
     public int LogSlack { get; init; } = MergeLogSlack;

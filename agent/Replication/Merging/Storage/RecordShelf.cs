@@ -34,12 +34,22 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
     {
         public void Dispose()
         {
-            if (shelved is not null) shelf.TryShelve(shelved);
+            if (shelved is null) return;
+
+            shelved.IsLent = false;
+            shelf.TryShelve(shelved);
         }
     }
 
     /// <summary>For whoever looks at very many records, one after the other.</summary>
-    public Loan Borrow(RecordSlot? slot) => new(this, slot is { IsShelved: true } ? slot : null);
+    /// <remarks>Only the outermost loan of a slot counts, or each inner one would read the record again.</remarks>
+    public Loan Borrow(RecordSlot? slot)
+    {
+        if (slot is not { IsShelved: true, IsLent: false }) return new(this, null);
+
+        slot.IsLent = true;
+        return new(this, slot);
+    }
 
     /// <summary>Notes that a slot's record is in memory, with about so many bytes as a frame.</summary>
     public void Note(RecordSlot slot, int size)

@@ -71,6 +71,9 @@ internal sealed class RecordSlot
     /// <summary>Whether <see cref="RecordShelf"/> has the slot among those in memory.</summary>
     public bool IsQueued { get; set; }
 
+    /// <summary>Whether a <see cref="RecordShelf.Loan"/> has it.</summary>
+    public bool IsLent { get; set; }
+
     /// <summary>The ticks since the record was used.</summary>
     public int IdleTicks { get; set; }
 

@@ -22,6 +22,9 @@ internal sealed class RecordStore
     private readonly long _writer;
     private int _depth;
 
+    // The highest number that a long transaction brings. Its facts are in the records before they are seen.
+    private long _highestAhead;
+
     /// <param name="sites">The group's sites, in ordinal order.</param>
     /// <param name="log">The log of all groups.</param>
     /// <param name="writer">This run's writer.</param>
@@ -107,6 +110,12 @@ internal sealed class RecordStore
     /// <summary>The name of the key that locks those in the log; 0 for none.</summary>
     public UInt128 SalvageKeyName { get; private set; }
 
+    /// <inheritdoc cref="MergeStorage.StepRecordsMax"/>
+    public int StepRecordsMax => _log.Storage.StepRecordsMax;
+
+    /// <summary>Completes with the <see cref="TransactInStepsAsync"/> that is under way; null while there is none.</summary>
+    public Task? LongTransaction { get; private set; }
+
     public RecordSlot? Find(ReplicantKey key) => _slots.GetValueOrDefault(key);
 
     public RecordSlot SlotOf(ReplicantKey key) => Find(key) ?? (_slots[key] = new(key, this));
@@ -131,6 +140,21 @@ internal sealed class RecordStore
     public T Read<T>(Func<T> read)
     {
         lock (Gate) return read();
+    }
+
+    /// <summary>Like <see cref="Read"/>, for whoever acts on several records: it waits for the end of a long transaction.</summary>
+    public async ValueTask<T> ReadWholeAsync<T>(Func<T> read)
+    {
+        while (true)
+        {
+            Task? transaction;
+            lock (Gate)
+            {
+                if ((transaction = LongTransaction) is null) return read();
+            }
+
+            await transaction;
+        }
     }
 
     /// <summary>Whether this site may have carried a change out before it lost its data.</summary>
@@ -179,11 +203,51 @@ internal sealed class RecordStore
         }
     }
 
+    /// <summary>Runs a long transaction, and lets go of the lock between its steps. Call it in <see cref="ReadWholeAsync"/>.</summary>
+    /// <remarks>
+    /// The thread of all sockets takes the lock for a read's warnings, so a long hold would stop heartbeats and all clients. Between two
+    /// steps each record is whole, and what is under way may change it. No sync ends meanwhile, so a crash still leaves all or nothing.
+    /// <see cref="SlotChanged"/> tells of the steps' slots after the last step.
+    /// </remarks>
+    /// <param name="steps">The steps.</param>
+    /// <param name="highest">The highest number of the facts that they add.</param>
+    public async Task TransactInStepsAsync(IEnumerable<Action> steps, long highest)
+    {
+        var (over, changed) = (new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously), new List<ReplicantKey>());
+        (LongTransaction, _highestAhead) = (over.Task, highest);
+        _log.Hold();
+        try
+        {
+            foreach (var step in steps)
+            {
+                await Scheduling.YieldToAll();
+                Transact(() =>
+                {
+                    step();
+                    changed.AddRange(_changed.Select(static slot => slot.Key));
+                    _changed.Clear();
+                });
+            }
+
+            foreach (var keys in changed.Chunk(StepRecordsMax))
+            {
+                await Scheduling.YieldToAll();
+                Transact(() => _changed.AddRange(keys.Select(SlotOf)));
+            }
+        }
+        finally
+        {
+            lock (Gate) (LongTransaction, _highestAhead) = (null, 0);
+            _log.Release();
+            over.SetResult();
+        }
+    }
+
     /// <summary>Records a delta of this site.</summary>
     public void Edit(ReplicantKey key, Action<RecordEdit> change) => Transact(() =>
     {
         var slot = SlotOf(key);
-        var edit = new RecordEdit(slot.Record, Site, new Dot(_writer, Seen.Highest));
+        var edit = new RecordEdit(slot.Record, Site, new Dot(_writer, Math.Max(Seen.Highest, _highestAhead)));
         change(edit);
         if (edit.Finish() is { } delta) Apply(delta);
         else _changed.Add(slot);

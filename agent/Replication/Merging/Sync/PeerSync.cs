@@ -157,15 +157,18 @@ internal sealed class PeerSync(
 
     private async Task SendAsync(bool isQuestion)
     {
-        ReadOnlyMemory<byte> transfer;
-        bool mayLackSeals;
-        lock (store.Gate)
+        var whole = store.Read(() => isQuestion || store.Tail.Reaches(Seen) ? null : new WholeRecords(store, Seen));
+        if (whole is not null) await whole.PrepareAsync();
+
+        var mayLackSeals = false;
+        var transfer = await store.ReadWholeAsync(() =>
         {
             _isUrgent = false;
-            if (!isQuestion && Seen.Covers(store.Seen)) return;
-
-            transfer = Transfer.Encode(store, isQuestion ? store.Seen : Seen, isQuestion ? null : _bookmark, out mayLackSeals);
-        }
+            return isQuestion ? Transfer.Encode(store, store.Seen, null, out mayLackSeals)
+                : Seen.Covers(store.Seen) ? default
+                : Transfer.Encode(store, Seen, _bookmark, out mayLackSeals, whole);
+        });
+        if (transfer.IsEmpty) return;
 
         await store.SyncAsync();
         if (mayLackSeals) transfer = LateSeals.Add(transfer, site, credentials);

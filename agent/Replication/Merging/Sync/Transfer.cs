@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Collections.Immutable;
-using System.Security.Cryptography;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto;
@@ -20,7 +19,9 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
     /// <param name="since">What the site has.</param>
     /// <param name="bookmark">The site's; null for none.</param>
     /// <param name="mayLackSeals">Whether the result needs <see cref="LateSeals"/>.</param>
-    public static ReadOnlyMemory<byte> Encode(RecordStore store, VersionVector since, DeltaTail.Bookmark? bookmark, out bool mayLackSeals)
+    /// <param name="prepared">The records that were read for the site already; null for none.</param>
+    public static ReadOnlyMemory<byte> Encode(
+        RecordStore store, VersionVector since, DeltaTail.Bookmark? bookmark, out bool mayLackSeals, WholeRecords? prepared = null)
     {
         var deltas = store.Tail.Since(since, bookmark, out mayLackSeals);
         var writer = new EntryWriter(256 + (deltas?.Sum(static delta => delta.Length) ?? 0)).Put(store.Seen).Put(since);
@@ -31,15 +32,7 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
             return writer.Byte(0).Written;
         }
 
-        // Each delta leaves its site's progress in the record, so a record has news exactly when one of its facts is new.
-        var (records, unchanged) = (new List<Delta>(), new EntryWriter());
-        foreach (var slot in store.Slots.Where(static slot => slot.HasFacts))
-        {
-            if (slot.Record.Facts.All(fact => since.Covers(fact.Dot))) unchanged.Number(HashOf(slot.Key));
-            else records.Add(new(slot.Key, [.. slot.Record.Facts], []));
-        }
-
-        return writer.List([.. records], FactFormat.Put).Byte(1).Bytes(unchanged.Written.Span).Written;
+        return (prepared is not null && since.Covers(prepared.Since) ? prepared : new(store, since)).WriteTo(writer).Written;
     }
 
     /// <summary>Encodes one that was decoded.</summary>
@@ -69,13 +62,13 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
         var madeSince = new Dictionary<ReplicantKey, Replica?>();
         store.Transact(() =>
         {
-            if (!store.Seen.Covers(Since) || store.Seen.Covers(Seen)) return;
+            if (!IsNewsFor(store)) return;
 
             foreach (var item in Items)
             {
                 foreach (var fact in item.Added)
                 {
-                    if (fact is not SiteProgress own || own.Site != store.Site || store.Seen.Covers(own.Dot)) continue;
+                    if (fact is not SiteProgress own || !IsForgotten(own, store)) continue;
                     forgotten[item.Key] = own.Passed.With(store.SlotOf(item.Key).Record.ProgressOf(store.Site).Passed)
                         .With(forgotten.GetValueOrDefault(item.Key, VersionVector.Empty));
                     var replica = madeSince.GetValueOrDefault(item.Key, store.SlotOf(item.Key).Record.ReplicaOf(store.Site));
@@ -85,7 +78,7 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
                 if (Unchanged is null && !store.Seen.Covers(item.Dot)) store.Apply(item);
             }
 
-            if (Unchanged is not null) Join(store);
+            foreach (var step in Unchanged is null ? [] : JoinSteps(store)) step();
 
             // New data number their facts from the start, so a forgotten replica may have displaced the one that exists.
             foreach (var (key, replica) in madeSince.Where(static one => one.Value is not null))
@@ -95,23 +88,40 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
         return forgotten.Count > 0;
     }
 
+    /// <summary>The steps of <see cref="ApplyTo"/> for many whole records, under the group's lock; null when it must be one step.</summary>
+    /// <remarks>A loss of data is noted for all records at once, since nothing may go on that does not know of it.</remarks>
+    public List<Action>? StepsFor(RecordStore store) =>
+        Unchanged is not null && IsNewsFor(store)
+        && !Items.Any(item => item.Added.OfType<SiteProgress>().Any(progress => IsForgotten(progress, store)))
+        && JoinSteps(store) is [_, _, _, ..] steps
+            ? steps
+            : null;
+
+    private bool IsNewsFor(RecordStore store) => store.Seen.Covers(Since) && !store.Seen.Covers(Seen);
+
+    private static bool IsForgotten(SiteProgress progress, RecordStore store) =>
+        progress.Site == store.Site && !store.Seen.Covers(progress.Dot);
+
     // A forgotten report cannot be newer than a replica that the sender lacks, or whose create that report has not passed.
     private bool IsMadeSince(SiteProgress forgotten, Replica? replica) =>
         replica is not null && !(Seen.Covers(replica.Dot) && replica.Creates.All(forgotten.Passed.Covers));
 
-    private static long HashOf(ReplicantKey key) =>
-        BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(new EntryWriter().Put(key).Written.Span));
-
     // A record that the sender lacks is joined with nothing. Its absence proves its end, so no tombstone has to expire.
-    private void Join(RecordStore store)
+    private List<Action> JoinSteps(RecordStore store)
     {
         var named = new HashSet<long>();
         for (var at = 0; at + sizeof(long) <= Unchanged!.Length; at += sizeof(long))
             named.Add(BinaryPrimitives.ReadInt64LittleEndian(Unchanged.AsSpan(at)));
-        foreach (var item in Items) named.Add(HashOf(item.Key));
+        foreach (var item in Items) named.Add(WholeRecords.HashOf(item.Key));
 
-        var absent = store.Slots.Where(slot => !named.Contains(HashOf(slot.Key))).Select(static slot => new Delta(slot.Key, [], []));
-        foreach (var item in Items.AddRange(absent.ToList()))
+        var absent = store.Slots.Where(slot => !named.Contains(WholeRecords.HashOf(slot.Key)))
+            .Select(static slot => new Delta(slot.Key, [], []));
+        return [.. Items.Concat(absent).Chunk(store.StepRecordsMax).Select(items => (Action)(() => Join(store, items))), () => See(store)];
+    }
+
+    private void Join(RecordStore store, Delta[] items)
+    {
+        foreach (var item in items)
         {
             var slot = store.SlotOf(item.Key);
             using var loan = store.Shelf.Borrow(slot);
@@ -119,7 +129,10 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
             RecordPruning.Prune(slot.Record, store.Remaining);
             store.SaveRecord(slot, isChanged: true);
         }
+    }
 
+    private void See(RecordStore store)
+    {
         store.Tail.Skip(new(Seen.Dots.RemoveAll(store.Seen.Covers)));
         store.Seen = store.Seen.With(Seen);
         store.SaveGroup();

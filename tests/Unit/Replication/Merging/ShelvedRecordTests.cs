@@ -36,6 +36,25 @@ public sealed class ShelvedRecordTests : MergingSites
     }
 
     [Fact]
+    public async Task A_record_is_read_once_for_loans_within_each_other()
+    {
+        await CutWithAsync("{'a':1}");
+        await RestAsync();
+        var (slot, reads) = (Assert.Single(Store.Slots), Sites["Site1"].Shelf.Reads);
+
+        Store.Transact(() =>
+        {
+            foreach (var one in Store.Slots)
+            {
+                using (Store.Shelf.Borrow(one)) Assert.NotNull(one.Record.Base);
+                Assert.NotNull(one.Record.Base);
+            }
+        });
+
+        Assert.Equal((reads + 1, true), (Sites["Site1"].Shelf.Reads, slot.IsShelved));
+    }
+
+    [Fact]
     public async Task With_a_full_shelf_records_stay_in_memory_until_there_is_room()
     {
         Sites["Site1"].Shelf.IsFull = true;
