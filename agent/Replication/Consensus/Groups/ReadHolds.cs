@@ -1,5 +1,4 @@
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;

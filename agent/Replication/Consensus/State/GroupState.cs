@@ -206,7 +206,7 @@ public sealed class GroupState
     public IReadOnlyList<OperationState> FinishedOf(ReplicantKey key) => _queues.FinishedOf(key);
 
     /// <summary>A replicant's operations that have failed at some site, and are not resolved.</summary>
-    public OperationState[] FailedOf(ReplicantKey key) => OpenCount == 0
+    public OperationState[] FailedOf(ReplicantKey key) => !_queues.MayHaveFailed
         ? []
         : [.. _queues.DivergedBefore(key, long.MaxValue).Concat(QueueOf(key)).Where(static operation => operation.IsDiverged).Distinct()];
 

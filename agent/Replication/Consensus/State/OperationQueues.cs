@@ -36,6 +36,9 @@ internal sealed class OperationQueues
     /// <summary>The open operations that have failed at a site, finished or not, in log order.</summary>
     public IEnumerable<OperationState> Failed => _failed.Values.Where(static operation => operation.IsDiverged);
 
+    /// <summary>False if <see cref="Failed"/> is surely empty.</summary>
+    public bool MayHaveFailed => _failed.Count > 0;
+
     /// <summary>The first operation of each queue.</summary>
     public IEnumerable<OperationState> Heads => _queues.Values.Select(static queue => queue[0]);
 
