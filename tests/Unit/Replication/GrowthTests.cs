@@ -37,17 +37,21 @@ public sealed class GrowthTests : CommandedSites
         foreach (var name in Names) Sites[name].Services["shop"] = (_shops[name] = new(name)).AnswerAsync;
     }
 
-    public static TheoryData<string, string> Kinds =>
-        new() { { "&", "PUT" }, { "&", "POST" }, { "&&", "PUT" }, { "&~", "PUT" }, { "&~", "POST" }, { "%", "PUT" } };
-
+    // One for each protocol, since each takes half a minute.
     [Theory]
     [Trait("Tier", "full")]
-    [MemberData(nameof(Kinds))]
+    [InlineData("&", "PUT")]
+    [InlineData("&~", "POST")]
     public Task Nothing_grows_faster_than_its_job_up_to_600(string op, string create) => CompareAsync(op, create, 60);
 
     [Theory]
     [Trait("Tier", "long")]
-    [MemberData(nameof(Kinds))]
+    [InlineData("&", "PUT")]
+    [InlineData("&", "POST")]
+    [InlineData("&&", "PUT")]
+    [InlineData("&~", "PUT")]
+    [InlineData("&~", "POST")]
+    [InlineData("%", "PUT")]
     public Task Nothing_grows_faster_than_its_job_up_to_10_000(string op, string create) => CompareAsync(op, create, 1_000);
 
     private async Task CompareAsync(string op, string create, int few)
