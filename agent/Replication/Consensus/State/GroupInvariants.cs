@@ -66,7 +66,10 @@ internal sealed class GroupInvariants(string self, OperationQueues queues, Local
         var isOpen = queues.OpenAt(operation.Place) == operation;
         if (isOpen != (!operation.IsFinished || operation.IsDiverged))
             throw Broken(operation, isOpen ? "is finished, and counts as open" : "is not finished, and does not count as open");
-        if (isOpen && !queues.OpenOf(operation.Key).Contains(operation)) throw Broken(operation, "is open, but not for its replicant");
+
+        // A create without a meta-id is in no index, and is found by a scan of all that is open.
+        if (isOpen && operation.Key.MetaId.Length > 0 && !queues.OpenOf(operation.Key).Contains(operation))
+            throw Broken(operation, "is open, but not for its replicant");
         if (operation.IsDiverged && !queues.Failed.Contains(operation)) throw Broken(operation, "has failed, and does not count as failed");
 
         var isPending = operation.Decision == Decision.Accepted && operation.StepAt(self) == SiteStep.Pending;
