@@ -99,6 +99,8 @@ internal sealed class GroupSnapshots(
             notes.SaveRestoredPiece(founding.Id, index, count++, SnapshotPiece.Convert(piece, seals.ToStored).Span);
         }
 
+        // A witness follows no replicant's changes, so it would keep each one for good as it was in the snapshot.
+        if (!founding.Sites.Contains(parts.Site)) records.Clear();
         return new Snapshot(index, state, records, pieceNumbers, count) { Skips = skips };
     }
 
