@@ -118,7 +118,7 @@ internal sealed class MergeGroup : ISiteGroup
         };
         foreach (var slot in Store.WithIntent) _parts.Shared.Blobs.Retain(slot.Intent!.Request.BodyHash);
 
-        // One pass, since each reads all records from the disk.
+        // Both in one loop, since every loop over the records reads them from the disk.
         foreach (var slot in Store.Slots)
         {
             Conflicts.Of(slot.Key, isLogged: false);
