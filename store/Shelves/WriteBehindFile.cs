@@ -20,7 +20,8 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
     private readonly Lock _gate = new();
     private readonly Queue<(long Offset, byte[] Bytes)> _waiting = new();
     private volatile SafeFileHandle? _file;
-    private Task? _writing;
+    private TaskCompletionSource? _writing;
+    private bool _hasWriter;
     private long _waitingSize;
     private IOException? _failure;
     private bool _isLate;
@@ -31,7 +32,7 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
     {
         get
         {
-            lock (_gate) return _writing ?? Task.CompletedTask;
+            lock (_gate) return _writing?.Task ?? Task.CompletedTask;
         }
     }
 
@@ -40,7 +41,14 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
     public void Write(long offset, byte[] bytes)
     {
         Task? ahead;
-        lock (_gate) ahead = _waitingSize > WaitingSizeMax && !_isLate ? _writing : null;
+        lock (_gate)
+        {
+            ahead = _waitingSize > WaitingSizeMax && !_isLate ? _writing?.Task : null;
+
+            // All threads of the pool may be waiting for the caller's lock.
+            if (ahead is not null && !_hasWriter) new Thread(WriteAll) { IsBackground = true, Name = "shelf" }.Start();
+        }
+
         var isInTime = ahead?.Wait(PatienceMs) != false;
         lock (_gate)
         {
@@ -52,7 +60,7 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
                 _waitingSize += bytes.Length;
             }
 
-            _writing ??= Task.Run(WriteAll);
+            BeginWriting();
             if (refusal is not null) throw new IOException(refusal.Message, refusal);
         }
     }
@@ -63,7 +71,7 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
         lock (_gate)
         {
             _waiting.Enqueue((Clearing, []));
-            _writing ??= Task.Run(WriteAll);
+            BeginWriting();
         }
     }
 
@@ -88,8 +96,21 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
         }
     }
 
+    private void BeginWriting()
+    {
+        if (_writing is not null) return;
+        _writing = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        _ = Task.Run(WriteAll);
+    }
+
     private void WriteAll()
     {
+        lock (_gate)
+        {
+            if (_hasWriter || _writing is null) return;
+            _hasWriter = true;
+        }
+
         try
         {
             while (Next() is var (offset, bytes))
@@ -123,8 +144,9 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
 
     private void EndWriting()
     {
-        _writing = null;
         if (_isClosed) _file?.Dispose();
+        _writing!.SetResult();
+        (_writing, _hasWriter) = (null, false);
     }
 
     public void Dispose()

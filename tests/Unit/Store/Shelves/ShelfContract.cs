@@ -67,6 +67,26 @@ public sealed class FileShelfTests : ShelfContract, IDisposable
     }
 
     [Fact]
+    public async Task Records_are_written_while_the_thread_pool_waits_for_the_lock_of_their_caller()
+    {
+        using var shelf = new FileShelf(_directory.FullName);
+        var (gate, places) = (new Lock(), new ShelfPlace[200]);
+        Task[] waiting;
+
+        lock (gate)
+        {
+            waiting = [.. Enumerable.Range(0, 1_000).Select(_ => Task.Factory.StartNew(
+                () => gate.EnterScope().Dispose(), CancellationToken.None, TaskCreationOptions.PreferFairness, TaskScheduler.Default))];
+            var caller = new Thread(() => Record.Exception(() => places = Array.ConvertAll(places, _ => shelf.Put(new byte[10_000]))));
+            caller.Start();
+            caller.Join();
+        }
+
+        await Task.WhenAll(waiting);
+        Assert.All(places, static place => Assert.Equal(10_000, place.Size));
+    }
+
+    [Fact]
     public async Task An_empty_shelf_gives_its_room_back()
     {
         using var shelf = new FileShelf(_directory.FullName);
