@@ -16,6 +16,9 @@ internal sealed class SegmentDevice : StorageDeviceBase
     /// <summary>Bytes behind the log's end that are written ahead of small appends.</summary>
     private const int PreparedSize = 64 * 1024;
 
+    /// <summary>Small writes in a row after which more are expected. The rest of a large append may be one too.</summary>
+    private const int SmallWritesMin = 4;
+
     private const int BlockSize = 4096;
 
     private static readonly byte[] Zeros = new byte[BlockSize];
@@ -24,6 +27,7 @@ internal sealed class SegmentDevice : StorageDeviceBase
     private readonly Queue<Action> _work = new();
     private bool _isEnding;
     private long _preparedUntil;
+    private int _smallWrites = SmallWritesMin;
     private readonly Thread _thread;
 
     public SegmentDevice(ISegmentFiles files)
@@ -63,7 +67,8 @@ internal sealed class SegmentDevice : StorageDeviceBase
                 var complete = CompleteUntil();
                 var size = (int)Math.Min(numBytesToWrite, complete - position);
                 _files.Write(segmentId, (long)destinationAddress, new ReadOnlySpan<byte>((void*)sourceAddress, size));
-                if (size <= SmallWriteSizeMax && position + size == complete) PrepareBlocks(segmentId, complete);
+                _smallWrites = size <= SmallWriteSizeMax ? Math.Min(_smallWrites + 1, SmallWritesMin) : 0;
+                if (_smallWrites == SmallWritesMin && position + size == complete) PrepareBlocks(segmentId, complete);
             }
             catch (Exception e)
             {
