@@ -98,7 +98,7 @@ internal sealed class MergeRecovery(
         if (slot is null) return;
 
         (slot.HasHistory, slot.KeyName) = (slot.KeyName == keyName || !StoreFrames.IsWholeRecord(frame), keyName);
-        if (StoreFrames.IsWholeRecord(frame)) store.Shelf.NoteLogged(slot, place);
+        if (StoreFrames.IsWholeRecord(frame)) store.Shelf.NoteRecovered(slot, place);
         HasUnlockedFrames |= keyName == 0;
         store.IsUnsettled = true;
         store.Shelf.Trim();

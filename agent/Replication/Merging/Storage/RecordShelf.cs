@@ -8,7 +8,7 @@ namespace Cheops.Agent.Replication.Merging.Storage;
 /// <remarks>
 /// The log alone makes records durable. A record that one of its frames has whole is read from there. Any other goes to the site's shelf,
 /// until the next sweep of keys gives it such a frame. A record leaves memory only where nobody can hold it for a
-/// change: in <see cref="Trim"/> and <see cref="Tick"/>, whose callers hold none, and at the end of a <see cref="Loan"/>.
+/// change: at a start, in <see cref="Trim"/> and <see cref="Tick"/>, whose callers hold none, and at the end of a <see cref="Loan"/>.
 /// A record stays in memory while this site works on it, while it has a change that a site has passed without carrying it out, and with a
 /// full disk. A record that cannot be read stops the log until the next start.
 /// </remarks>
@@ -95,6 +95,13 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
     {
         Free(slot);
         slot.Logged = frame;
+    }
+
+    /// <summary>The same at a start. The record leaves memory at once, or the garbage collector would move each in turn.</summary>
+    public void NoteRecovered(RecordSlot slot, LogFrame frame)
+    {
+        NoteLogged(slot, frame);
+        TryShelve(slot);
     }
 
     /// <summary>Gives up what the disk has of a slot, whose record has changed or is gone.</summary>
