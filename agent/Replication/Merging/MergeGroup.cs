@@ -27,6 +27,9 @@ internal sealed class MergeGroup : ISiteGroup
     /// <summary>For how many heartbeats progress waits while more of it is coming.</summary>
     private const int MergeGatherTicksMax = 3;
 
+    /// <summary>Steps of a transfer that are taken without letting go of the lock.</summary>
+    private const int ShortTransferStepsMax = 2;
+
     private readonly StepParts _parts;
     private readonly MergeBacklog _backlog;
     private readonly RecordMirror _mirror;
@@ -49,7 +52,7 @@ internal sealed class MergeGroup : ISiteGroup
         Partners = new(parts.Context.Mesh, Store);
         Routes = new(parts.Context, Store, site => PeerOf(site)?.Problem.Length > 0 || Partners.WhyApart(site) is not null);
         Peers = [.. Sites.Remove(parts.Site).Select(site =>
-            new PeerSync(parts.Context, Store, Partners, Routes, client, parts.Instance.Credentials, site, WakeAll))];
+            new PeerSync(parts.Context, Store, Partners, Routes, client, parts.Instance.Credentials, site, () => _ = WakeAllAsync()))];
         Roster = new(parts.Context, Store, Peers, _mirror.Invalidate);
     }
 
@@ -350,8 +353,9 @@ internal sealed class MergeGroup : ISiteGroup
     // The caller holds the group's lock.
     private Task ApplyAsync(PeerSync sender, Transfer transfer)
     {
-        var revived = new RevivedReplicas(_parts, Roster.IsAway);
-        if (transfer.StepsFor(Store) is { } steps)
+        var (revived, steps, showsLoss) = (new RevivedReplicas(_parts, Roster.IsAway), transfer.StepsFor(Store), transfer.ShowsLoss(Store));
+        if (showsLoss) steps.Add(() => _parts.Context.Events.Publish(new RecordsAreLost(Sites)));
+        if (showsLoss || steps.Count > ShortTransferStepsMax)
         {
             return Store.TransactInStepsAsync(
                 steps.Select(step => (Action)(() => Take(step))).Append(() => sender.Heard(transfer.Seen)), transfer.Seen.Highest);
@@ -359,10 +363,7 @@ internal sealed class MergeGroup : ISiteGroup
 
         Store.Transact(() =>
         {
-            revived.Watch(() =>
-            {
-                if (transfer.ApplyTo(Store)) _parts.Context.Events.Publish(new RecordsAreLost(Sites));
-            });
+            steps.ForEach(revived.Watch);
             sender.Heard(transfer.Seen);
         });
         return Task.CompletedTask;
@@ -444,9 +445,20 @@ internal sealed class MergeGroup : ISiteGroup
         return true;
     }
 
-    private void WakeAll()
+    // Each record is read for that, so the lock is held for a few at a time.
+    private async Task WakeAllAsync()
     {
-        foreach (var slot in Store.Slots) Store.SlotChanged?.Invoke(slot);
+        foreach (var keys in Store.Read(() => Store.Slots.Select(static slot => slot.Key).Chunk(Store.StepRecordsMax).ToList()))
+        {
+            await Scheduling.YieldToAll();
+            await Store.ReadWholeAsync(() => Wake(keys)).AsTask().IgnoringErrors();
+        }
+
+        bool Wake(ReplicantKey[] keys)
+        {
+            foreach (var slot in Store.Borrowing(keys.Select(Store.Find).OfType<RecordSlot>())) Store.SlotChanged?.Invoke(slot);
+            return true;
+        }
     }
 
     private PeerSync? PeerOf(string? site) => Peers.FirstOrDefault(peer => peer.Site == site);

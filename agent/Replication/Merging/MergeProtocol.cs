@@ -102,7 +102,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
             if (!isDamaged && !_storage.IsCopy && store.Incarnation == _storage.Incarnation) continue;
 
             store.Incarnation = _storage.Incarnation;
-            DataLoss.Note(store, null);
+            DataLoss.Note(store);
         }
 
         // The table may be older than the records. Where those are lost, it keeps their replicas from being changed here alone.

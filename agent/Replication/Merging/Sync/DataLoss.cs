@@ -11,25 +11,32 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 /// </remarks>
 internal static class DataLoss
 {
-    /// <param name="store">The group.</param>
-    /// <param name="passed">What the site has passed by its own forgotten reports; null when no report has shown the loss.</param>
-    public static void Note(RecordStore store, Dictionary<ReplicantKey, VersionVector>? passed) => store.Transact(() =>
+    /// <summary>Notes a loss that a start has found.</summary>
+    public static void Note(RecordStore store) => store.Transact(() =>
     {
-        // Each site that is heard may bring more reports of the same loss.
-        var isNew = passed is null || store.HasHeardAll;
-        if (isNew) store.HeardSinceLoss = new(StringComparer.Ordinal);
+        Begin(store);
+        foreach (var slot in store.Borrowing([.. store.Slots.Where(static slot => slot.HasFacts)]))
+            Mark(store, slot.Key, VersionVector.Empty);
+    });
+
+    /// <summary>Notes that no site has been heard since the loss, under the group's lock.</summary>
+    public static void Begin(RecordStore store)
+    {
+        store.HeardSinceLoss = new(StringComparer.Ordinal);
         store.SaveGroup();
-        foreach (var slot in store.Borrowing([.. store.Slots.Where(slot => slot.HasFacts && (isNew || passed!.ContainsKey(slot.Key)))]))
-        {
-            store.Edit(slot.Key, edit =>
-            {
-                var known = edit.Progress.Passed.With(passed?.GetValueOrDefault(slot.Key) ?? VersionVector.Empty);
-                edit.Progress = edit.Progress with { Passed = known, Observed = [] };
-                edit.Mark(Deviation.Unverified);
-                foreach (var change in edit.Record.Changes.Where(change => known.Covers(change.Dot))) edit.NoteTouched(change);
-                RepeatDeletion(edit, store.Site);
-            });
-        }
+    }
+
+    /// <summary>Has a replica verified.</summary>
+    /// <param name="store">The group.</param>
+    /// <param name="key">The replicant.</param>
+    /// <param name="passed">What the site has passed by its own forgotten reports.</param>
+    public static void Mark(RecordStore store, ReplicantKey key, VersionVector passed) => store.Edit(key, edit =>
+    {
+        var known = edit.Progress.Passed.With(passed);
+        edit.Progress = edit.Progress with { Passed = known, Observed = [] };
+        edit.Mark(Deviation.Unverified);
+        foreach (var change in edit.Record.Changes.Where(change => known.Covers(change.Dot))) edit.NoteTouched(change);
+        RepeatDeletion(edit, store.Site);
     });
 
     // A site that lags may have had the replica created anew, before a forgotten report said that its deletion is carried out.

@@ -54,60 +54,38 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
         return reader.IsWhole && transfer.Items.All(static item => !item.Added.IsEmpty) ? transfer : null;
     }
 
-    /// <summary>Takes it into a store, all at once: a site that knew only some records would act on an old state.</summary>
-    /// <returns>Whether it has shown that this site has lost data.</returns>
-    public bool ApplyTo(RecordStore store)
+    /// <summary>Whether it shows that this site has lost data. The caller holds the group's lock.</summary>
+    public bool ShowsLoss(RecordStore store) => IsNewsFor(store) && Items.Any(item => ForgottenReports.AreIn(item, store));
+
+    /// <summary>The steps that take it into a store. The caller holds the group's lock.</summary>
+    /// <remarks>They must be one transaction: a site that knew only some records would act on an old state.</remarks>
+    public List<Action> StepsFor(RecordStore store)
     {
-        var forgotten = new Dictionary<ReplicantKey, VersionVector>();
-        var madeSince = new Dictionary<ReplicantKey, Replica?>();
-        store.Transact(() =>
-        {
-            if (!IsNewsFor(store)) return;
+        if (!IsNewsFor(store)) return [];
 
-            foreach (var item in Items)
-            {
-                foreach (var fact in item.Added)
-                {
-                    if (fact is not SiteProgress own || !IsForgotten(own, store)) continue;
-                    forgotten[item.Key] = own.Passed.With(store.SlotOf(item.Key).Record.ProgressOf(store.Site).Passed)
-                        .With(forgotten.GetValueOrDefault(item.Key, VersionVector.Empty));
-                    var replica = madeSince.GetValueOrDefault(item.Key, store.SlotOf(item.Key).Record.ReplicaOf(store.Site));
-                    madeSince[item.Key] = IsMadeSince(own, replica) ? replica : null;
-                }
+        var loss = ShowsLoss(store) ? new ForgottenReports(store, Seen) : null;
+        var steps = Unchanged is null ? [() => Apply(store, loss)] : JoinSteps(store, loss);
+        if (loss is null) return steps;
 
-                if (Unchanged is null && !store.Seen.Covers(item.Dot)) store.Apply(item);
-            }
-
-            foreach (var step in Unchanged is null ? [] : JoinSteps(store)) step();
-
-            // New data number their facts from the start, so a forgotten replica may have displaced the one that exists.
-            foreach (var (key, replica) in madeSince.Where(static one => one.Value is not null))
-                store.Edit(key, edit => edit.Replica = replica);
-            if (forgotten.Count > 0) DataLoss.Note(store, forgotten);
-        });
-        return forgotten.Count > 0;
+        var known = store.Slots.Select(static slot => slot.Key).Chunk(store.StepRecordsMax);
+        return [loss.Begin, .. steps, .. known.Select(keys => (Action)(() => Array.ForEach(keys, loss.Mark)))];
     }
-
-    /// <summary>The steps of <see cref="ApplyTo"/> for many whole records, under the group's lock; null when it must be one step.</summary>
-    /// <remarks>A loss of data is noted for all records at once, since nothing may go on that does not know of it.</remarks>
-    public List<Action>? StepsFor(RecordStore store) =>
-        Unchanged is not null && IsNewsFor(store)
-        && !Items.Any(item => item.Added.OfType<SiteProgress>().Any(progress => IsForgotten(progress, store)))
-        && JoinSteps(store) is [_, _, _, ..] steps
-            ? steps
-            : null;
 
     private bool IsNewsFor(RecordStore store) => store.Seen.Covers(Since) && !store.Seen.Covers(Seen);
 
-    private static bool IsForgotten(SiteProgress progress, RecordStore store) =>
-        progress.Site == store.Site && !store.Seen.Covers(progress.Dot);
+    private void Apply(RecordStore store, ForgottenReports? loss)
+    {
+        foreach (var item in Items)
+        {
+            loss?.Note(item);
+            if (!store.Seen.Covers(item.Dot)) store.Apply(item);
+        }
 
-    // A forgotten report cannot be newer than a replica that the sender lacks, or whose create that report has not passed.
-    private bool IsMadeSince(SiteProgress forgotten, Replica? replica) =>
-        replica is not null && !(Seen.Covers(replica.Dot) && replica.Creates.All(forgotten.Passed.Covers));
+        foreach (var item in Items) loss?.Mark(item.Key);
+    }
 
     // A record that the sender lacks is joined with nothing. Its absence proves its end, so no tombstone has to expire.
-    private List<Action> JoinSteps(RecordStore store)
+    private List<Action> JoinSteps(RecordStore store, ForgottenReports? loss)
     {
         var named = new HashSet<long>();
         for (var at = 0; at + sizeof(long) <= Unchanged!.Length; at += sizeof(long))
@@ -116,18 +94,21 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
 
         var absent = store.Slots.Where(slot => !named.Contains(WholeRecords.HashOf(slot.Key)))
             .Select(static slot => new Delta(slot.Key, [], []));
-        return [.. Items.Concat(absent).Chunk(store.StepRecordsMax).Select(items => (Action)(() => Join(store, items))), () => See(store)];
+        var chunks = Items.Concat(absent).Chunk(store.StepRecordsMax);
+        return [.. chunks.Select(items => (Action)(() => Join(store, items, loss))), () => See(store)];
     }
 
-    private void Join(RecordStore store, Delta[] items)
+    private void Join(RecordStore store, Delta[] items, ForgottenReports? loss)
     {
         foreach (var item in items)
         {
             var slot = store.SlotOf(item.Key);
             using var loan = store.Shelf.Borrow(slot);
+            loss?.Note(item);
             slot.Record.Join(store.Seen, item.Added, Seen);
             RecordPruning.Prune(slot.Record, store.Remaining);
             store.SaveRecord(slot, isChanged: true);
+            loss?.Mark(item.Key);
         }
     }
 

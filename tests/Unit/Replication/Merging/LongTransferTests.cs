@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto;
 
@@ -46,6 +47,31 @@ public sealed class LongTransferTests : MergingSites
         await sent!;
         await ExpectAsync("{'a':2,'b':2}");
         Assert.All(Stores.Values, store => Assert.Equal(Count + 1, store.Documents.Count));
+    }
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public async Task A_site_that_has_lost_its_records_takes_them_in_steps_and_never_has_a_forgotten_report_without_the_mark()
+    {
+        await FallBehindAsync();
+        await LinkAsync();
+        Cut();
+        await CrashAsync("Site2");
+        Sites["Site2"].MergeLog = null;
+        await StartAsync("Site2");
+        Sites["Site2"].Replication!.Merging.Open([.. Names]);
+        var counts = new SortedSet<int>();
+        var watching = WatchAsync(() =>
+        {
+            if (!counts.Add(Store.SlotCount)) return;
+            Assert.DoesNotContain(Store.Slots, static slot => !slot.Record.ProgressOf("Site2").Deviates(Deviation.Unverified));
+        });
+
+        await ExpectAsync("{'a':2}");
+
+        await watching;
+        Assert.Contains(counts, static count => count is > 1 and < Count);
+        Assert.Equal(Count + 1, Store.SlotCount);
     }
 
     private async Task FallBehindAsync()

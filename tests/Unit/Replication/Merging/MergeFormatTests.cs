@@ -54,7 +54,7 @@ public sealed class MergeFormatTests : IDisposable
         Assert.True(Convert.FromBase64String(Pinned).SequenceEqual(all), Convert.ToBase64String(all));
 
         var other = new RecordStore("B", store.Sites, Unwritten, writer: 8);
-        Transfer.Decode(transfer)!.ApplyTo(other);
+        other.Transact(() => Transfer.Decode(transfer)!.StepsFor(other).ForEach(static step => step()));
         Assert.Equal(transfer.ToArray(), Transfer.Encode(other, VersionVector.Empty, null, out _).ToArray());
     }
 

@@ -220,7 +220,7 @@ public sealed class MergeRuleTests : MergingSites
         await LinkAsync();
         if (isRepaired) Stores["Site2"].Documents[Item]["b"] = 1;
 
-        DataLoss.Note(Sites["Site2"].Replication!.Merging.All[0].Store, null);
+        DataLoss.Note(Sites["Site2"].Replication!.Merging.All[0].Store);
         await ExpectAsync("{'a':2}", isRepaired ? ["b=1"] : []);
     }
 
