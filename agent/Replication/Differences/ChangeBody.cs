@@ -61,6 +61,16 @@ internal sealed class ChangeBody
     /// <summary>Whether it has a value at a path.</summary>
     public bool Names(string path) => DocumentEditor.At(_form.Body, path) is not null;
 
+    /// <summary>Whether it names only these fields and bookkeeping, and leaves all others of any replica as they are.</summary>
+    public bool IsConfinedTo(List<string> paths)
+    {
+        return !ReplacesLists && _form is { EditsItem: true, IsApply: false } && IsConfined(_form.Body, "");
+
+        bool IsConfined(JsonNode? value, string path) => paths.Contains(path) || FieldPointer.IsAmong(path, _form.Shape.Kind.Bookkeeping)
+            || (value is JsonObject { Count: > 0 } members
+                && members.All(member => IsConfined(member.Value, FieldPointer.Member(path, member.Key))));
+    }
+
     /// <summary>The request that leaves the own values of some fields.</summary>
     /// <param name="fields">The fields.</param>
     /// <param name="replica">The replica as it is; null when it cannot be read.</param>

@@ -1,7 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
@@ -58,7 +57,7 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
         if (positions > FittedPatch.PositionsMax)
             return ReplicationProblems.NotReplicable($"the patch has more than {FittedPatch.PositionsMax} positions in lists");
 
-        var read = parts.Documents.Reuse(record, hasOwn ? null : ReadForComparison(write), write.Operation)
+        var read = parts.Documents.Reuse(record, hasOwn ? null : write.Adoption?.ReadOfEqual, write.Operation)
             ?? await parts.Documents.ReadAsync(record, write.Operation, ReadOptions.None);
         if (positions > 0 && read is { Document: null, IsGone: false })
             write.Warn($"{_context.Site} cannot read its replica, so other sites may find other elements at this patch's positions");
@@ -67,13 +66,6 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
             ? null
             : await SetApartAsync(write, await InJsonAsync(form), read.Document, fields);
     }
-
-    // Before a manifest is applied, the sites are compared. If that has led to anything, its read may be old by now.
-    private static ContentRead? ReadForComparison(WriteContext write) =>
-        write.Adoption is { IsNew: false, Copy: null, Repair: null, Observations.IsDefault: false } compared
-        && compared.Observations.All(static seen => seen is { Condition: ReplicaCondition.Same, IsReplica: true })
-            ? compared.Original?.Read
-            : null;
 
     // Null for a body that cannot be read, or steps that cannot be written again.
     private async Task<RequestForm?> FormOfAsync(DecodedOperation change)

@@ -209,7 +209,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
         var entry = parts.Table.Find(record) is { HasOwn: true } found ? found : null;
         var (changed, spared) = (ofControllers ? change.ChangedFields() : null, ofControllers ? change.SparedFields() : []);
-        if (entry is null && (changed is null || (job.Decides && change.Origin == _context.Site && spared.Count == 0)))
+        if (entry is null && (changed is null || await SparesNothingAsync(job, changed, spared)))
         {
             await send(change, null);
             return null;
@@ -221,6 +221,13 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         await SendSparingAsync(job, read.Document, entry, changed, spared, fitted => send(fitted, read.Source));
         return null;
     }
+
+    // Then no read of the replica could lead to another request.
+    private async Task<bool> SparesNothingAsync(ExecutionJob job, List<string> changed, List<string> spared) =>
+        (job.Decides && job.Operation.Origin == _context.Site && spared.Count == 0)
+        || (job.Operation is { Method: "PATCH", BodyHash.IsEmpty: true }
+            && ChangeBody.Of(await parts.Documents.FormOfAsync(job.Operation, [])) is { } body
+            && body.IsConfinedTo(changed) && !spared.Exists(body.Names));
 
     // The attempt's own read was made outside the turn, and so may lack a change of the replica alone.
     private async Task<ReplicaRead> ReadAsync(ExecutionJob job, bool mayReuse) =>

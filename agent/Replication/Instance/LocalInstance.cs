@@ -52,6 +52,7 @@ internal sealed class LocalInstance
         Variables = new LookedUpVariables(context, Reader, Ids);
         Tenants = new TenantLook(context, Reader, tenants);
         FreeNames = new FreeNames(context.Time);
+        EqualReplicas = new EqualReplicas(context.Time);
         Contents = new ReplicaContents(context, Reader, Versions, Ids);
         Copier = new ReplicaCopier(context, Reader, Contents, References, translation) { Workflows = workflows, Reliances = reliances };
     }
@@ -95,6 +96,8 @@ internal sealed class LocalInstance
     public TenantLook Tenants { get; }
 
     public FreeNames FreeNames { get; }
+
+    public EqualReplicas EqualReplicas { get; }
 
     public ServedVersions Versions { get; }
 

@@ -11,6 +11,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Requests;
@@ -57,15 +58,19 @@ internal sealed class ApplyReads(
             return;
         }
 
-        if (await (request.IsStrong ? ReadCurrentAsync(request) : ReadAsync(request, reader)) is not { } response) return;
+        instance.EqualReplicas.Forget(reader.Replicant);
+        ServiceReply? read = request.IsStrong
+            ? null
+            : await instance.Reader.GetAsync(reader, instance.Ids.LocalTarget(reader), ReadOptions.None, context.Closing);
+        if (await (read is null ? ReadCurrentAsync(request) : ResponseOfAsync(request, reader, read.Value)) is not { } response) return;
 
         // The manifest is about the common values.
         if (response.Status == 200 && instance.Contents.OwnFields is { } own)
             response = response with { Body = own.ToCommon(reader.Replicant, response.Body) };
-        if (response.Status == 200 && Excerpt.Of(response.Body, request.Profile.Apply!.Keeps) is { } excerpt
-            && !await AreAllEqualAsync(reader.WithBody(response.Body), sites))
+        if (response.Status == 200 && Excerpt.Of(response.Body, request.Profile.Apply!.Keeps) is { } excerpt)
         {
-            response = response with { Body = excerpt };
+            if (!await AreAllEqualAsync(reader.WithBody(response.Body), sites)) response = response with { Body = excerpt };
+            else if (read is { } equal && reader.Target == reader.Path) instance.EqualReplicas.Note(reader.Replicant, sites, equal);
         }
 
         await exchange.RespondAsync(response);
@@ -84,9 +89,8 @@ internal sealed class ApplyReads(
     }
 
     // Null when the client has its response.
-    private async Task<BufferedResponse?> ReadAsync(PlannedRequest request, DecodedOperation reader)
+    private async Task<BufferedResponse?> ResponseOfAsync(PlannedRequest request, DecodedOperation reader, ServiceReply reply)
     {
-        var reply = await instance.Reader.GetAsync(reader, instance.Ids.LocalTarget(reader), ReadOptions.None, context.Closing);
         if (reply.Response is { } response) return instance.Translation.ToMeta(response, reader, request.Profile);
         await request.Exchange.RespondAsync(CallProblems.NotConnected(context.Site, request.Service, new IOException(reply.Detail)));
         return null;

@@ -53,6 +53,7 @@ internal sealed class RepairExecutor
         }
 
         if (WhyNotNow(request, known) is { } unready) return unready;
+        if (await _observer.CompleteEqualAsync(request, known, cancellation) is { } equal) return new(known) { ReadOfEqual = equal };
 
         var (facts, unusable) = await _observer.ObserveAsync(request, known, cancellation);
         if (facts is null) return unusable!;

@@ -59,6 +59,20 @@ internal sealed class RepairObserver(ReplicationContext context, LocalInstance i
         return (facts with { Observations = request.Recreates ? WithoutDeleted(facts.Record, seen) : seen }, null);
     }
 
+    /// <summary>The content of <see cref="RepairRequest.FoundEqual"/>; null unless that spares an observation.</summary>
+    public async Task<ContentRead?> CompleteEqualAsync(RepairRequest request, ReplicantRecord? known, CancellationToken cancellation)
+    {
+        if (request.FoundEqual is not { } reply || known?.Key != request.Key || !request.Group.BacklogOf(known.Key).Failed.IsEmpty
+            || !request.Group.Sites.All(site => known.LocalIds.ContainsKey(site) && !known.IsProvisionalAt(site)))
+        {
+            return null;
+        }
+
+        var reader = instance.Operations.Read(PrincipalFor(request, known), known) with { Operator = request.Operator };
+        var read = await instance.Contents.CompleteAsync(new(reader, known.LocalIds[_site]), known.Key, reply, cancellation);
+        return read.Content is null || read.IsOtherThan(known, context) ? null : read;
+    }
+
     /// <summary>Observes the sites that an operator adds to a replicant; null when this site has no replica to show.</summary>
     public async Task<RepairFacts?> ObserveAddedAsync(RepairRequest request, CancellationToken cancellation)
     {

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -30,6 +31,9 @@ internal sealed record RepairRequest(RepairTrigger Trigger, ISiteGroup Group, Re
 
     /// <summary>The verdict on the client's write; null where that is accepted already, or there is none.</summary>
     public IClientVerdict? Verdict { get; init; }
+
+    /// <summary>The client's read of this site's replica, if that has just found all replicas equal; else null.</summary>
+    public ServiceReply? FoundEqual { get; init; }
 
     /// <summary>The refused changes, for <see cref="RepairTrigger.RefusedChange"/>.</summary>
     public ImmutableArray<OperationView> Refused { get; init; } = [];
@@ -83,6 +87,14 @@ internal sealed record RepairResult(
 
     /// <summary>What this site has; null when it was not read.</summary>
     public Original? Original { get; init; }
+
+    /// <summary>This site's read, if all replicas were equal and nothing was done; else null. After anything else it may be old.</summary>
+    public ContentRead? ReadOfEqual
+    {
+        get => field ?? (this is { IsNew: false, Copy: null, Repair: null, Observations.IsDefault: false }
+            && Observations.All(static seen => seen is { Condition: ReplicaCondition.Same, IsReplica: true }) ? Original?.Read : null);
+        init;
+    }
 
     /// <summary>Whether the resource was no replicant before.</summary>
     public bool IsNew { get; init; }

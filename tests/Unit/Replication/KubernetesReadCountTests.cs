@@ -4,6 +4,7 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed class KubernetesReadCountTests : TwoClusters
 {
     private const string ServerSide = "Content-Type: application/apply-patch+yaml\r\n";
+    private const string Strategic = "Content-Type: application/strategic-merge-patch+json\r\n";
     private const string ByKubectl = "Kubectl-Command: kubectl apply\r\n";
     private const string Applied = $"{Web}?fieldManager=kubectl";
 
@@ -27,6 +28,47 @@ public sealed class KubernetesReadCountTests : TwoClusters
         Assert.Equal((atOrigin, elsewhere), (AskedAt("Site1"), AskedAt("Site2")));
     }
 
+    [Theory]
+    [InlineData("""{"data":{"of":"later","more":"x"}}""", "GET PATCH")]
+    [InlineData("""{"data":{"of":"later"},"metadata":{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"}}}""",
+        "GET PATCH")]
+    [InlineData("""{"data":{"of":"later"},"metadata":{"name":"web"}}""", "GET GET PATCH")]
+    public async Task The_patch_of_an_apply_uses_its_clients_read_and_is_fitted_only_if_it_repeats_a_field(string patch, string elsewhere)
+    {
+        await ReadForApplyAsync();
+
+        Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Both + ByKubectl + Strategic, patch));
+        await Sites.PassAsync(8_000);
+
+        Assert.Equal(("later", "later"), Seen);
+        Assert.Equal(("GET GET PATCH", elsewhere), (AskedAt("Site1"), AskedAt("Site2")));
+    }
+
+    [Fact]
+    public async Task A_replica_that_is_lost_after_an_apply_without_changes_comes_back_with_the_next()
+    {
+        await ReadForApplyAsync();
+        Clusters["Site2"].Remove(Web);
+
+        await ApplyAsync("later");
+
+        Assert.Equal(("later", "later"), Seen);
+    }
+
+    [Fact]
+    public async Task A_replica_that_is_lost_between_the_read_and_the_patch_does_not_count_as_applied()
+    {
+        await ReadForApplyAsync();
+        Clusters["Site2"].Remove(Web);
+
+        var response = await AskAsync("Site1", "PATCH", Web, Both + ByKubectl + Strategic, """{"data":{"of":"later"}}""");
+        await QuietAsync();
+        await ApplyAsync("later");
+
+        Assert.Contains("Site2=pending", response.Head, StringComparison.Ordinal);
+        Assert.Equal(("later", "later"), Seen);
+    }
+
     [Fact]
     public async Task A_dry_run_that_would_create_shows_that_the_name_is_free()
     {
@@ -46,6 +88,20 @@ public sealed class KubernetesReadCountTests : TwoClusters
     }
 
     private string AskedAt(string site) => string.Join(' ', _asked[site]);
+
+    private async Task ReadForApplyAsync()
+    {
+        await CreateAsync();
+        foreach (var asked in _asked.Values) asked.Clear();
+        Assert.Equal("200", await StatusAsync("Site1", "GET", Web, Both + ByKubectl));
+    }
+
+    private async Task ApplyAsync(string value)
+    {
+        Assert.Equal("200", await StatusAsync("Site1", "GET", Web, Both + ByKubectl));
+        Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Both + ByKubectl + Strategic, ConfigMaps.Object("web", value)));
+        await QuietAsync();
+    }
 
     private async Task CreateAsync(string status = "201")
     {

@@ -1,6 +1,7 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
@@ -30,7 +31,7 @@ internal sealed class AdoptExisting(
         var verdict = new WriteVerdict(context, instance, dryRuns, sender, write);
         try
         {
-            result = await repair.RunAsync(write, write.Group, verdict);
+            result = await repair.RunAsync(write, write.Group, verdict, TakeClientsRead(write));
         }
         catch (IOException e) when (e is not GroupException)
         {
@@ -62,6 +63,12 @@ internal sealed class AdoptExisting(
 
         return null;
     }
+
+    // A whole manifest need not follow a read of its own client.
+    private ServiceReply? TakeClientsRead(WriteContext write) =>
+        write.Operation is { Method: "PATCH" } patch && !patch.Rules.Writes.ResetsOmittedFields(patch.MediaType())
+            ? instance.EqualReplicas.Take(patch.Replicant, write.Group.Sites)
+            : null;
 
     public static bool AppliesManifest(WriteContext write) =>
         write.Operation.IsDeclarative() && write.Request.Profile.Apply?.IsBy(write.Request.Exchange.Request) == true;
