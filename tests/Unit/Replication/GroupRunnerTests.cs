@@ -401,6 +401,23 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         Assert.Equal("17", replicants.Find(to.Founding.Id, new ReplicantKey("numbers", "/v1/things", "m"))?.LocalIds["Site1"]);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(2, false)]
+    public async Task A_snapshot_brings_its_replicants_to_a_site_and_none_to_a_witness(int site, bool isIndexed)
+    {
+        using var all = new SimulatedReplicas(1);
+        var pair = new GroupFounding { Sites = ["Site1", "Site2"], Witness = "Site3" };
+        var ((from, _), (to, replicants)) = (all.Sites[0].ByHand(founding: pair), all.Sites[site].ByHand(founding: pair));
+        await from.ApplyAsync(1, new ProposedEntry(all.Create(1, "Site1", "a")).Encode(), true);
+        await from.ApplyAsync(
+            2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "m", new ServiceResult(201, "17", "")).Encode(), true);
+
+        await to.RestoreAsync(2, from.CaptureAsync());
+
+        Assert.Equal(isIndexed, replicants.Find(to.Founding.Id, new ReplicantKey("numbers", "/v1/things", "m")) is not null);
+    }
+
     [Fact]
     public async Task What_a_snapshot_does_not_have_is_gone()
     {

@@ -207,12 +207,13 @@ internal sealed class SimulatedReplicas : IDisposable
         /// <summary>
         /// A runner that is given entries by hand, with the replicants that it knows; without a host it carries nothing out.
         /// </summary>
-        public (GroupRunner Runner, ResourceIndex Index) ByHand(IGroupHost? host = null, CancellationToken closing = default)
+        public (GroupRunner Runner, ResourceIndex Index) ByHand(
+            IGroupHost? host = null, GroupFounding? founding = null, CancellationToken closing = default)
         {
             _table = _table?.Crash() ?? new MemoryReplicantTable();
             var parts = PartsOf(new Journal.Recovery().Open(new MemoryOperationLog(), new LogRetention()), closing);
             _ = _groups!.OpenAsync(_ => new(host is null ? new TaskCompletionSource<IGroupHost>().Task : Task.FromResult(host)), parts);
-            return (_groups.RunnerOf(new GroupFounding { Sites = Names }), parts.Index);
+            return (_groups.RunnerOf(founding ?? new GroupFounding { Sites = Names }), parts.Index);
         }
 
         /// <summary>Makes the table durable.</summary>

@@ -110,7 +110,7 @@ public sealed class TableRecoveryTests : IDisposable
     {
         var group = new HeldBarrier();
         using var closing = new CancellationTokenSource();
-        var (runner, _) = First.ByHand(group, closing.Token);
+        var (runner, _) = First.ByHand(group, closing: closing.Token);
         await SeeCreateAsync(runner);
         closing.Cancel();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => runner.WhyNotRecoveredAsync(TimeSpan.FromDays(1)));
