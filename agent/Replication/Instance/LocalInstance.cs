@@ -52,7 +52,7 @@ internal sealed class LocalInstance
         Variables = new LookedUpVariables(context, Reader, Ids);
         Tenants = new TenantLook(context, Reader, tenants);
         FreeNames = new FreeNames(context.Time);
-        EqualReplicas = new EqualReplicas(context.Time);
+        EqualReplicas = new EqualReplicas(context, Client);
         Contents = new ReplicaContents(context, Reader, Versions, Ids);
         Copier = new ReplicaCopier(context, Reader, Contents, References, translation) { Workflows = workflows, Reliances = reliances };
     }

@@ -451,7 +451,7 @@ internal sealed class MergeGroup : ISiteGroup
         foreach (var keys in Store.Read(() => Store.Slots.Select(static slot => slot.Key).Chunk(Store.StepRecordsMax).ToList()))
         {
             await Scheduling.YieldToAll();
-            await Store.ReadWholeAsync(() => Wake(keys)).AsTask().IgnoringErrors();
+            await Store.ReadWholeAsync(() => !_parts.Context.Closing.IsCancellationRequested && Wake(keys)).AsTask().IgnoringErrors();
         }
 
         bool Wake(ReplicantKey[] keys)

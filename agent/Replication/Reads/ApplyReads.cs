@@ -58,7 +58,7 @@ internal sealed class ApplyReads(
             return;
         }
 
-        instance.EqualReplicas.Forget(reader.Replicant);
+        var finding = instance.EqualReplicas.Begin(reader, sites);
         ServiceReply? read = request.IsStrong
             ? null
             : await instance.Reader.GetAsync(reader, instance.Ids.LocalTarget(reader), ReadOptions.None, context.Closing);
@@ -70,7 +70,7 @@ internal sealed class ApplyReads(
         if (response.Status == 200 && Excerpt.Of(response.Body, request.Profile.Apply!.Keeps) is { } excerpt)
         {
             if (!await AreAllEqualAsync(reader.WithBody(response.Body), sites)) response = response with { Body = excerpt };
-            else if (read is { } equal && reader.Target == reader.Path) instance.EqualReplicas.Note(reader.Replicant, sites, equal);
+            else if (read?.Response is { } equal) finding.NoteEqual(equal);
         }
 
         await exchange.RespondAsync(response);

@@ -44,6 +44,23 @@ public sealed class KubernetesReadCountTests : TwoClusters
         Assert.Equal(("GET GET PATCH", elsewhere), (AskedAt("Site1"), AskedAt("Site2")));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_read_of_an_apply_holds_neither_for_another_user_nor_after_another_change(bool isOtherUser)
+    {
+        await ReadForApplyAsync();
+        if (!isOtherUser) Assert.Equal("200", await StatusAsync("Site2", "PATCH", Web, Merge, """{"data":{"more":"x"}}"""));
+        await QuietAsync();
+        Clusters["Site2"].Remove(Web);
+        var user = isOtherUser ? "Authorization: Bearer dev\r\n" : "";
+
+        Assert.Equal("200", await StatusAsync("Site1", "PATCH", Web, Both + ByKubectl + Strategic + user, """{"data":{"of":"later"}}"""));
+        await QuietAsync();
+
+        Assert.Equal(("later", "later"), Seen);
+    }
+
     [Fact]
     public async Task A_replica_that_is_lost_after_an_apply_without_changes_comes_back_with_the_next()
     {

@@ -209,7 +209,7 @@ internal sealed class RecordStore
     /// steps each record is whole, and what is under way may change it. No sync ends meanwhile, so a crash still leaves all or nothing.
     /// <see cref="SlotChanged"/> tells of the steps' slots after the last step.
     /// </remarks>
-    /// <param name="steps">The steps.</param>
+    /// <param name="steps">The steps. The first runs at once.</param>
     /// <param name="highest">The highest number of the facts that they add.</param>
     public async Task TransactInStepsAsync(IEnumerable<Action> steps, long highest)
     {
@@ -220,13 +220,13 @@ internal sealed class RecordStore
         {
             foreach (var step in steps)
             {
-                await Scheduling.YieldToAll();
                 Transact(() =>
                 {
                     step();
                     changed.AddRange(_changed.Select(static slot => slot.Key));
                     _changed.Clear();
                 });
+                await Scheduling.YieldToAll();
             }
 
             foreach (var keys in changed.Chunk(StepRecordsMax))

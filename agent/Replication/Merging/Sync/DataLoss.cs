@@ -16,7 +16,7 @@ internal static class DataLoss
     {
         Begin(store);
         foreach (var slot in store.Borrowing([.. store.Slots.Where(static slot => slot.HasFacts)]))
-            Mark(store, slot.Key, VersionVector.Empty);
+            Mark(store, slot.Key, SiteProgress.None);
     });
 
     /// <summary>Notes that no site has been heard since the loss, under the group's lock.</summary>
@@ -29,11 +29,14 @@ internal static class DataLoss
     /// <summary>Has a replica verified.</summary>
     /// <param name="store">The group.</param>
     /// <param name="key">The replicant.</param>
-    /// <param name="passed">What the site has passed by its own forgotten reports.</param>
-    public static void Mark(RecordStore store, ReplicantKey key, VersionVector passed) => store.Edit(key, edit =>
+    /// <param name="forgotten">What the site's own forgotten reports add. A report that it has made since may have displaced them.</param>
+    public static void Mark(RecordStore store, ReplicantKey key, SiteProgress forgotten) => store.Edit(key, edit =>
     {
-        var known = edit.Progress.Passed.With(passed);
-        edit.Progress = edit.Progress with { Passed = known, Observed = [] };
+        var known = edit.Progress.Passed.With(forgotten.Passed);
+        var displaced = forgotten.Unapplied
+            .Where(one => !edit.Progress.Passed.Covers(one.Change) && edit.Record.Find(one.Change) is not null);
+        edit.Progress = edit.Progress with { Passed = known, Unapplied = [.. edit.Progress.Unapplied, .. displaced], Observed = [] };
+        edit.NoteTouched([.. forgotten.Touched.Except(edit.Progress.Touched)]);
         edit.Mark(Deviation.Unverified);
         foreach (var change in edit.Record.Changes.Where(change => known.Covers(change.Dot))) edit.NoteTouched(change);
         RepeatDeletion(edit, store.Site);

@@ -12,16 +12,19 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 /// <param name="senderSaw">What the transfer's sender has seen.</param>
 internal sealed class ForgottenReports(RecordStore store, VersionVector senderSaw)
 {
-    // What each record's reports have passed, and the replica that this site has made since, if any.
-    private readonly Dictionary<ReplicantKey, (VersionVector Passed, Replica? MadeSince)> _noted = [];
+    // Each record's last report with all that was passed, and the replica that this site has made since, if any.
+    private readonly Dictionary<ReplicantKey, (SiteProgress Forgotten, Replica? MadeSince)> _noted = [];
+    private readonly VersionVector _had = store.Seen;
     private readonly HashSet<ReplicantKey> _marked = [];
 
     // Each site that is heard may bring more reports of the same loss.
     private readonly bool _isNewLoss = store.HasHeardAll;
 
-    public static bool AreIn(Delta item, RecordStore store) => In(item, store).Any();
+    /// <summary>A site's reports in an item that it has not seen.</summary>
+    public static IEnumerable<SiteProgress> In(Delta item, string site, VersionVector seen) =>
+        item.Added.OfType<SiteProgress>().Where(report => report.Site == site && !seen.Covers(report.Dot));
 
-    /// <summary>The first step.</summary>
+    /// <summary>Precedes the first step.</summary>
     public void Begin()
     {
         if (_isNewLoss) DataLoss.Begin(store);
@@ -30,12 +33,12 @@ internal sealed class ForgottenReports(RecordStore store, VersionVector senderSa
     /// <summary>Notes an item's reports, just before the item is applied.</summary>
     public void Note(Delta item)
     {
-        foreach (var report in In(item, store))
+        foreach (var report in In(item, store.Site, _had))
         {
             var record = store.SlotOf(item.Key).Record;
-            var (passed, replica) = _noted.GetValueOrDefault(item.Key, (VersionVector.Empty, record.ReplicaOf(store.Site)));
-            _noted[item.Key] = (
-                report.Passed.With(record.ProgressOf(store.Site).Passed).With(passed), IsMadeSince(report, replica) ? replica : null);
+            var (earlier, replica) = _noted.GetValueOrDefault(item.Key, (SiteProgress.None, record.ReplicaOf(store.Site)));
+            var passed = report.Passed.With(record.ProgressOf(store.Site).Passed).With(earlier.Passed);
+            _noted[item.Key] = (report with { Passed = passed }, IsMadeSince(report, replica) ? replica : null);
         }
     }
 
@@ -48,11 +51,8 @@ internal sealed class ForgottenReports(RecordStore store, VersionVector senderSa
         // New data number their facts from the start, so a forgotten replica may have displaced the one that exists.
         using var loan = store.Shelf.Borrow(store.Find(key));
         if (noted.MadeSince is { } replica) store.Edit(key, edit => edit.Replica = replica);
-        if (store.Find(key) is { HasFacts: true }) DataLoss.Mark(store, key, noted.Passed ?? VersionVector.Empty);
+        if (store.Find(key) is { HasFacts: true }) DataLoss.Mark(store, key, noted.Forgotten ?? SiteProgress.None);
     }
-
-    private static IEnumerable<SiteProgress> In(Delta item, RecordStore store) =>
-        item.Added.OfType<SiteProgress>().Where(report => report.Site == store.Site && !store.Seen.Covers(report.Dot));
 
     // A forgotten report cannot be newer than a replica that the sender lacks, or whose create that report has not passed.
     private bool IsMadeSince(SiteProgress forgotten, Replica? replica) =>

@@ -55,10 +55,11 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
     }
 
     /// <summary>Whether it shows that this site has lost data. The caller holds the group's lock.</summary>
-    public bool ShowsLoss(RecordStore store) => IsNewsFor(store) && Items.Any(item => ForgottenReports.AreIn(item, store));
+    public bool ShowsLoss(RecordStore store) =>
+        IsNewsFor(store) && Items.Any(item => ForgottenReports.In(item, store.Site, store.Seen).Any());
 
     /// <summary>The steps that take it into a store. The caller holds the group's lock.</summary>
-    /// <remarks>They must be one transaction: a site that knew only some records would act on an old state.</remarks>
+    /// <remarks>They are one transaction that begins at once: a site with only some records would act on an old state.</remarks>
     public List<Action> StepsFor(RecordStore store)
     {
         if (!IsNewsFor(store)) return [];
@@ -68,7 +69,7 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
         if (loss is null) return steps;
 
         var known = store.Slots.Select(static slot => slot.Key).Chunk(store.StepRecordsMax);
-        return [loss.Begin, .. steps, .. known.Select(keys => (Action)(() => Array.ForEach(keys, loss.Mark)))];
+        return [loss.Begin + steps[0], .. steps[1..], .. known.Select(keys => (Action)(() => Array.ForEach(keys, loss.Mark)))];
     }
 
     private bool IsNewsFor(RecordStore store) => store.Seen.Covers(Since) && !store.Seen.Covers(Seen);
@@ -94,27 +95,29 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
 
         var absent = store.Slots.Where(slot => !named.Contains(WholeRecords.HashOf(slot.Key)))
             .Select(static slot => new Delta(slot.Key, [], []));
-        var chunks = Items.Concat(absent).Chunk(store.StepRecordsMax);
-        return [.. chunks.Select(items => (Action)(() => Join(store, items, loss))), () => See(store)];
+
+        // An edit between two steps raises what this run's writer has seen. A machine that was reverted with its memory lacks some of that.
+        var (had, chunks) = (store.Seen, Items.Concat(absent).Chunk(store.StepRecordsMax));
+        return [.. chunks.Select(items => (Action)(() => Join(store, had, items, loss))), () => See(store, had)];
     }
 
-    private void Join(RecordStore store, Delta[] items, ForgottenReports? loss)
+    private void Join(RecordStore store, VersionVector had, Delta[] items, ForgottenReports? loss)
     {
         foreach (var item in items)
         {
             var slot = store.SlotOf(item.Key);
             using var loan = store.Shelf.Borrow(slot);
             loss?.Note(item);
-            slot.Record.Join(store.Seen, item.Added, Seen);
+            slot.Record.Join(had, item.Added, Seen);
             RecordPruning.Prune(slot.Record, store.Remaining);
             store.SaveRecord(slot, isChanged: true);
             loss?.Mark(item.Key);
         }
     }
 
-    private void See(RecordStore store)
+    private void See(RecordStore store, VersionVector had)
     {
-        store.Tail.Skip(new(Seen.Dots.RemoveAll(store.Seen.Covers)));
+        store.Tail.Skip(new(Seen.Dots.RemoveAll(had.Covers)));
         store.Seen = store.Seen.With(Seen);
         store.SaveGroup();
     }

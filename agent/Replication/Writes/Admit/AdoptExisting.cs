@@ -67,7 +67,7 @@ internal sealed class AdoptExisting(
     // A whole manifest need not follow a read of its own client.
     private ServiceReply? TakeClientsRead(WriteContext write) =>
         write.Operation is { Method: "PATCH" } patch && !patch.Rules.Writes.ResetsOmittedFields(patch.MediaType())
-            ? instance.EqualReplicas.Take(patch.Replicant, write.Group.Sites)
+            ? instance.EqualReplicas.Take(patch, write.Group.Sites)
             : null;
 
     public static bool AppliesManifest(WriteContext write) =>
