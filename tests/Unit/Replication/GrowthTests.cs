@@ -18,7 +18,7 @@ public sealed class GrowthTests : CommandedSites
     /// <summary>What one replicant may cost among ten times as many, as a multiple. A quadratic cost approaches 10.</summary>
     private const double GrowthMax = 1.5;
 
-    private const int Clients = 32, Lost = 20;
+    private const int Clients = 32, Lost = 20, PageSize = 1_000;
 
     private const string Profile = """
         { "profile": "p", "services": { "shop": { "resources": {
@@ -83,8 +83,8 @@ public sealed class GrowthTests : CommandedSites
             await StartAsync("Site3");
             await Sites.PassAsync(3_000);
         });
-        await MeasureAsync("list", () => CallAsync(HttpMethod.Get, "replicants", ("limit", "1000"), ("look", "0")));
-        await MeasureAsync("check", () => CallAsync(HttpMethod.Post, "replicants/check", ("wait", "1")));
+        await MeasureAsync("list", () => CallAsync(HttpMethod.Get, "replicants", ("limit", $"{PageSize}"), ("look", "0")), PageSize);
+        await MeasureAsync("check", () => CallAsync(HttpMethod.Post, "replicants/check", ("wait", "1")), PageSize);
         foreach (var path in _shops["Site3"].Documents.Keys.TakeLast(Lost).ToList()) _shops["Site3"].Documents.Remove(path);
         await MeasureAsync("repair", async () =>
         {
@@ -117,13 +117,15 @@ public sealed class GrowthTests : CommandedSites
             return changed;
         }
 
-        async Task MeasureAsync(string what, Func<Task> work)
+        // One call lists or checks one page of the replicants.
+        async Task MeasureAsync(string what, Func<Task> work, int concernedMax = int.MaxValue)
         {
             var (bytes, requests) = (GC.GetAllocatedBytesForCurrentThread(), _shops.Values.Sum(static shop => shop.Requests));
+            var concerned = Math.Min(count, concernedMax);
             await work();
             costs[what] = new(
-                (GC.GetAllocatedBytesForCurrentThread() - bytes) / 1000.0 / count,
-                (_shops.Values.Sum(static shop => shop.Requests) - requests) / (double)count);
+                (GC.GetAllocatedBytesForCurrentThread() - bytes) / 1000.0 / concerned,
+                (_shops.Values.Sum(static shop => shop.Requests) - requests) / (double)concerned);
             foreach (var name in Names) Sites[name].Log.Clear();
         }
     }
