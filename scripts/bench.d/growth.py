@@ -145,6 +145,13 @@ class Run:
             stores.write('POST', names)
         stores.settle()
 
+    def reserved(self, stores: Stores) -> dict[int, float]:
+        """Each site's disk with one replicant, for which it reserves the least that its table and logs can have."""
+        stores.write('PUT', ['first'])
+        stores.settle()
+        self.sleep(2)
+        return {site: stores.disk(site) for site in stores.all}
+
     def large(self) -> Figures:
         figures = {}
         with self.stores('&~') as stores:
@@ -227,7 +234,7 @@ class Run:
             try:
                 waiting = [beside.submit(self.isolated, operator) for operator in OPERATORS if 'isolated' in rows]
                 full = [cleanup.enter_context(self.stores(operator)) for operator in OPERATORS if {'start', 'repair', 'deleted'} & {*rows}]
-                empty = {stores: {site: stores.disk(site) for site in stores.all} for stores in full}
+                empty = {stores: self.reserved(stores) for stores in full}
                 for stores in full:
                     say(f'{self.args.replicants:,} creates with {stores.operator}')
                     self.fill(stores, self.args.replicants)
@@ -274,7 +281,7 @@ def cells(row: str, of: Figures, replicants: int) -> list[list[str]]:
         case 'repair':
             return [[f'`repair --site` for {LOST} of {replicants:,}: CPU with `&` ÷ with `&~`', '1.2', ratio('repair &', 'repair &~')]]
         case 'deleted':
-            return [[f"disk after all {replicants:,} are deleted, above an empty site's: `&`; `&~`", f'{EMPTY_MIB} MiB within the hour',
+            return [[f"disk after all {replicants:,} are deleted, above that with one: `&`; `&~`", f'{EMPTY_MIB} MiB within the hour',
                      '; '.join(f'{of[f"deleted {one}"]:.1f} MiB after {of[f"deleted after {one}"]:,.0f} s' for one in OPERATORS)]]
         case _:
             return [["round trips of a group's first create, just after the sites have linked: the service chooses the id; "
