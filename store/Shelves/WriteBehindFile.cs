@@ -46,7 +46,8 @@ internal sealed class WriteBehindFile(string directory) : IDisposable
             ahead = _waitingSize > WaitingSizeMax && !_isLate ? _writing?.Task : null;
 
             // All threads of the pool may be waiting for the caller's lock.
-            if (ahead is not null && !_hasWriter) new Thread(WriteAll) { IsBackground = true, Name = "shelf" }.Start();
+            if (ahead is not null && !_hasWriter)
+                _ = Task.Factory.StartNew(WriteAll, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         }
 
         var isInTime = ahead?.Wait(PatienceMs) != false;
